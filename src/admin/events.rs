@@ -64,8 +64,8 @@ impl EventFilter {
     fn accepts(&self, entry: &Entry) -> bool {
         let is = |expected: &Option<String>, value: Option<&str>| expected.is_none() || expected.as_deref() == value;
         is(&self.scope, Some(&entry.scope))
-            && is(&self.provider, Some(&entry.arrival.provider))
-            && is(&self.operation, Some(&entry.arrival.operation))
+            && is(&self.provider, Some(entry.arrival.provider))
+            && is(&self.operation, Some(entry.arrival.operation))
             && is(&self.outcome, entry.outcome.map(Outcome::as_str))
             && is(&self.fate, entry.fate.map(Fate::as_str))
             && is(&self.key, entry.key.as_deref())

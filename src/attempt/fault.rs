@@ -293,7 +293,13 @@ impl<'a> From<&'a mut AttemptHandle> for FaultTarget<'a> {
     fn from(handle: &'a mut AttemptHandle) -> Self {
         let entry = handle.ledger().entry(handle.id());
         let (provider, operation, key) = entry
-            .map(|entry| (entry.arrival.provider, Some(entry.arrival.operation), entry.key))
+            .map(|entry| {
+                (
+                    entry.arrival.provider.into(),
+                    Some(entry.arrival.operation.into()),
+                    entry.key,
+                )
+            })
             .unwrap_or_default();
         Self {
             world_reset: handle.world_reset().clone(),

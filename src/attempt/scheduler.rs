@@ -144,9 +144,9 @@ impl WakeHandler for ProviderSchedule {
             let info = self.0.info();
             let operation = schedule.scheduled().name;
             let arrival = Arrival {
-                provider: info.name.into(),
+                provider: info.name,
                 class: info.class,
-                operation: operation.into(),
+                operation,
                 line: operation.into(),
                 peer: Peer::NO_CLIENT,
             };

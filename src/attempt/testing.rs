@@ -58,9 +58,9 @@ impl<P: Provider> TestPipeline<P> {
     ) -> EndedAttempt {
         let info = self.provider.info();
         let arrival = Arrival {
-            provider: info.name.into(),
+            provider: info.name,
             class: info.class,
-            operation: operation.name.into(),
+            operation: operation.name,
             line: String::new(),
             peer: Peer {
                 address: (Ipv4Addr::LOCALHOST, 1).into(),

@@ -12,7 +12,7 @@ use super::serve::Signals;
 use super::{CommandError, CommandOutcome, Console, env};
 use crate::Suite;
 use crate::client::SuiteClient;
-use crate::ledger::{Entry, Outcome, RecordedContent};
+use crate::ledger::{Entry, Outcome};
 use crate::mocks::described::{Description, is_look_up};
 use crate::relay::RelaySpec;
 use provider_file::{RecordedCall, is_loopback};
@@ -189,10 +189,7 @@ fn recorded(attempt: &Entry) -> Result<RecordedCall, String> {
     if !METHODS.contains(&method) {
         return Err(format!("a provider file has only {}", METHODS.join(", ")));
     }
-    let RecordedContent::Body(body) = &answer.content else {
-        return Err("its answer was not kept".to_owned());
-    };
-    let content = body.content().unwrap_or_default();
+    let content = answer.content.bytes().unwrap_or_default();
     if attempt
         .relayed
         .as_ref()

@@ -12,7 +12,7 @@ use http::{HeaderMap, StatusCode};
 use tokio::time::{Instant as Deadline, timeout_at};
 
 use super::{HttpSender, OpenConnection, ResolvedTarget, SendError, WebhookDelivery};
-use crate::ledger::{Arrival, Class, Fate, Outcome, Peer, RecordedContent, RecordedResponse, secrets};
+use crate::ledger::{Arrival, Class, Fate, Outcome, Peer, RecordedResponse, secrets};
 use crate::store::{AttemptDecision, AttemptHandle, NoRoom, Scope, Store, Tx};
 
 /// One attempt to send a delivery. Dropping it ends the attempt in the ledger, with an outcome and a fate.
@@ -289,7 +289,7 @@ impl DeliveryAttempt {
         RecordedResponse {
             status: status.as_u16(),
             headers: secrets::clean_head(&response.headers),
-            content: RecordedContent::Body(self.handle.ledger().keep(Bytes::new(), body)),
+            content: self.handle.ledger().keep_answer(body),
         }
     }
 
@@ -321,9 +321,9 @@ impl HttpSender {
 
 fn arrival(store: &Store, delivery: &WebhookDelivery) -> Arrival {
     Arrival {
-        provider: delivery.source.provider.into(),
+        provider: delivery.source.provider,
         class: Class::KeyAdvisory,
-        operation: delivery.source.operation.into(),
+        operation: delivery.source.operation,
         line: delivery.line.clone(),
         peer: Peer {
             // The real address is known only after connecting.

@@ -46,8 +46,8 @@ impl AttemptSummary {
         Self {
             id: entry.id,
             scope: Arc::clone(&entry.scope),
-            provider: Arc::clone(&entry.arrival.provider),
-            operation: Arc::clone(&entry.arrival.operation),
+            provider: entry.arrival.provider.into(),
+            operation: entry.arrival.operation.into(),
             line: entry.arrival.line.clone(),
             key: entry.key.as_deref().map(|key| secrets::clean(key).into_owned()),
             outcome: entry.outcome,

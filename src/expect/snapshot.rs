@@ -17,7 +17,7 @@ pub(super) struct CountsSnapshot {
     pub(super) unmatched: u64,
     /// Whether a task of the suite itself, such as a webhook, is due but has not begun.
     due: bool,
-    /// The journal's revision, only for the sum of all scopes. After the reset of one scope, that sum could be the same as before.
+    /// The number of changes of the journal, only for the sum of all scopes. After the reset of one scope, that sum could be the same as before.
     revision: Option<u64>,
 }
 

@@ -180,8 +180,8 @@ impl Subject {
         match *self {
             Self::Attempts {
                 provider, operation, ..
-            } => matches(provider, &entry.arrival.provider) && matches(operation, &entry.arrival.operation),
-            Self::Effects { provider, .. } => matches(provider, &entry.arrival.provider),
+            } => matches(provider, entry.arrival.provider) && matches(operation, entry.arrival.operation),
+            Self::Effects { provider, .. } => matches(provider, entry.arrival.provider),
             Self::Unmatched | Self::FaultsArmed | Self::FaultsFired => false,
         }
     }

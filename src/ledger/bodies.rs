@@ -15,7 +15,7 @@ pub(super) fn text_budget(budget: u64) -> u64 {
     (budget / 4).max(1 << 20)
 }
 
-/// The recorded bytes of one request or answer. They may be evicted, but size and hash stay.
+/// The recorded bytes of one request. They may be evicted, but size and hash stay.
 #[derive(Clone, Debug)]
 pub struct StoredBody {
     size: u64,
@@ -162,18 +162,9 @@ impl BoundedQueue {
         let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         queue.push(weak);
         let queue = &mut queue.slots;
-        while let Some(oldest) = queue.front() {
-            match oldest.upgrade() {
-                None => {
-                    queue.pop_front();
-                }
-                Some(oldest) if self.total() > limit => {
-                    queue.pop_front();
-                    if oldest.evict() {
-                        self.trimmed.fetch_add(1, Ordering::Relaxed);
-                    }
-                }
-                Some(_) => break,
+        while let Some(oldest) = queue.pop_front_if(|oldest| oldest.strong_count() == 0 || self.total() > limit) {
+            if oldest.upgrade().is_some_and(|oldest| oldest.evict()) {
+                self.trimmed.fetch_add(1, Ordering::Relaxed);
             }
         }
         Evictable(slot)
@@ -201,12 +192,22 @@ impl Bodies {
     pub fn keep_part(&self, head: Bytes, content: Bytes, (size, hash): (u64, [u8; 32])) -> StoredBody {
         // The header block of a mail is a slice of its content and needs no memory of its own.
         let is_slice = content.as_ptr_range().contains(&head.as_ptr());
-        let limit = self.limit - self.texts.total().min(self.limit / 4);
         let bytes_used = content.len() + if is_slice { 0 } else { head.len() };
         let held = self
             .bodies
-            .keep(StoredBytes { head, content }, bytes_used as u64, limit);
+            .keep(StoredBytes { head, content }, bytes_used as u64, self.body_budget());
         StoredBody { size, hash, held }
+    }
+
+    /// Stores the body of an answer. Nothing shows its hash, so it gets none.
+    pub fn keep_answer(&self, content: Bytes) -> Evictable<Bytes> {
+        let size = content.len() as u64;
+        self.bodies.keep(content, size, self.body_budget())
+    }
+
+    /// Returns what the texts leave of the budget.
+    fn body_budget(&self) -> u64 {
+        self.limit - self.texts.total().min(self.limit / 4)
     }
 
     /// Stores texts of this size, which outlive their body.

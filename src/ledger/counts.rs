@@ -4,10 +4,11 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use foldhash::{HashMap, HashSet};
+use foldhash::HashMap;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
+use super::seen::SeenHashes;
 use super::{Class, Fate, Outcome};
 
 /// The first 16 bytes of a SHA-256 hash.
@@ -153,27 +154,57 @@ impl ProviderCounts {
         }
     }
 
-    /// Adds the counts of the same provider in another scope.
-    pub fn add(&mut self, other: &Self) {
-        self.counts.add(&other.counts);
-        for (by, n) in &other.duplicates_by {
+    fn add(&mut self, operation: &OperationCounts) {
+        self.counts.add(&operation.counts);
+        for (by, n) in &operation.duplicates_by {
             *self.duplicates_by.entry(by).or_default() += n;
         }
-        for (kind, n) in &other.effects {
+        for (kind, n) in &operation.effects {
             *self.effects.entry(kind.clone()).or_default() += n;
         }
-        for (name, counts) in &other.operations {
-            self.operations.entry(Arc::clone(name)).or_default().add(counts);
-        }
+        self.operations
+            .entry(operation.name.into())
+            .or_default()
+            .add(&operation.counts);
     }
 }
 
+/// The counts of one operation in one scope. All other counts are sums of these.
+#[derive(Debug)]
+struct OperationCounts {
+    provider: &'static str,
+    class: Class,
+    name: &'static str,
+    counts: Counts,
+    duplicates_by: BTreeMap<&'static str, u64>,
+    effects: BTreeMap<Cow<'static, str>, u64>,
+}
+
+impl OperationCounts {
+    fn correlate(&mut self, seen: &mut SeenHashes, correlations: &[Correlation]) -> Option<&'static str> {
+        let mut repeated = None;
+        for correlation in correlations {
+            if !seen.insert(correlation.hash) && repeated.is_none() {
+                repeated = Some(correlation.by);
+            }
+        }
+        self.counts.duplicates += u64::from(repeated.is_some());
+        if correlations.len() > 1 || self.class == Class::KeyAdvisory {
+            for correlation in correlations {
+                *self.duplicates_by.entry(correlation.by).or_default() += u64::from(repeated == Some(correlation.by));
+            }
+        }
+        repeated
+    }
+}
+
+/// An attempt that lacks its outcome, its fate, or both.
 #[derive(Debug)]
 struct OpenAttempt {
-    provider: Arc<str>,
-    operation: Arc<str>,
-    outcome: Option<Outcome>,
-    fate: Option<Fate>,
+    /// The index in [`ScopeCounts::operations`].
+    operation: usize,
+    has_outcome: bool,
+    has_fate: bool,
 }
 
 /// The counts of one scope.
@@ -181,28 +212,36 @@ struct OpenAttempt {
 /// Only the store changes them, under the lock of the scope's world. So a count and the object that it counts change together.
 #[derive(Debug, Default)]
 pub struct ScopeCounts {
-    providers: BTreeMap<Arc<str>, ProviderCounts>,
+    operations: Vec<OperationCounts>,
+    /// The index in `operations`, by the names of provider and operation.
+    by_name: HashMap<(&'static str, &'static str), usize>,
     open_attempts: HashMap<u64, OpenAttempt>,
-    seen: HashSet<Hash>,
+    seen: SeenHashes,
 }
 
 impl ScopeCounts {
     /// Counts the arrival of an attempt.
-    pub fn begin(&mut self, id: u64, provider: &Arc<str>, class: Class, operation: &Arc<str>) {
-        let attempt = OpenAttempt {
-            provider: Arc::clone(provider),
-            operation: Arc::clone(operation),
-            outcome: None,
-            fate: None,
-        };
-        self.providers
-            .entry(Arc::clone(provider))
-            .or_insert_with(|| ProviderCounts::new(class));
-        self.each(provider, operation, |c| {
-            c.received += 1;
-            c.in_flight += 1;
-            c.open += 1;
+    pub fn begin(&mut self, id: u64, provider: &'static str, class: Class, operation: &'static str) {
+        let operation = *self.by_name.entry((provider, operation)).or_insert_with(|| {
+            self.operations.push(OperationCounts {
+                provider,
+                class,
+                name: operation,
+                counts: Counts::default(),
+                duplicates_by: BTreeMap::new(),
+                effects: BTreeMap::new(),
+            });
+            self.operations.len() - 1
         });
+        let counts = &mut self.operations[operation].counts;
+        counts.received += 1;
+        counts.in_flight += 1;
+        counts.open += 1;
+        let attempt = OpenAttempt {
+            operation,
+            has_outcome: false,
+            has_fate: false,
+        };
         self.open_attempts.insert(id, attempt);
     }
 
@@ -214,93 +253,77 @@ impl ScopeCounts {
         effects: &[Effect],
         correlations: &[Correlation],
     ) -> Option<OutcomeResult> {
-        let mut attempt = self.open_attempts.remove(&id)?;
-        if attempt.outcome.is_some() {
-            self.open_attempts.insert(id, attempt);
-            return None;
+        let attempt = self.open_attempts.get_mut(&id).filter(|attempt| !attempt.has_outcome)?;
+        attempt.has_outcome = true;
+        let operation = &mut self.operations[attempt.operation];
+        if attempt.has_fate {
+            self.open_attempts.remove(&id);
         }
-        attempt.outcome = Some(outcome);
-        self.each(&attempt.provider, &attempt.operation, |c| {
-            c.in_flight -= 1;
-            *c.outcome(outcome) += 1;
-        });
-        let duplicate = (outcome == Outcome::Accepted)
-            .then(|| self.correlate(&attempt.provider, &attempt.operation, correlations))
-            .flatten();
-        if let Some(summary) = self.providers.get_mut(&attempt.provider) {
-            for effect in effects {
-                *summary.effects.entry(effect.kind.clone()).or_default() += effect.count;
-            }
+        operation.counts.in_flight -= 1;
+        *operation.counts.outcome(outcome) += 1;
+        for effect in effects {
+            *operation.effects.entry(effect.kind.clone()).or_default() += effect.count;
         }
-        if attempt.fate.is_none() {
-            self.open_attempts.insert(id, attempt);
-        }
+        let duplicate = match outcome {
+            Outcome::Accepted => operation.correlate(&mut self.seen, correlations),
+            _ => None,
+        };
         Some(OutcomeResult { duplicate })
     }
 
     /// Counts the fate of an attempt. Returns `false` if the attempt already had a fate.
     pub fn finish(&mut self, id: u64, fate: Fate) -> bool {
-        let Some(mut attempt) = self.open_attempts.remove(&id) else {
+        let Some(attempt) = self.open_attempts.get_mut(&id).filter(|attempt| !attempt.has_fate) else {
             return false;
         };
-        let is_first = attempt.fate.is_none();
-        if is_first {
-            attempt.fate = Some(fate);
-            self.each(&attempt.provider, &attempt.operation, |c| {
-                c.open -= 1;
-                *c.fate(fate) += 1;
-            });
+        attempt.has_fate = true;
+        let counts = &mut self.operations[attempt.operation].counts;
+        if attempt.has_outcome {
+            self.open_attempts.remove(&id);
         }
-        if attempt.outcome.is_none() || attempt.fate.is_none() {
-            self.open_attempts.insert(id, attempt);
-        }
-        is_first
-    }
-
-    /// Returns about how many bytes the correlation values take.
-    #[must_use]
-    pub fn size(&self) -> u64 {
-        const SLOT: usize = size_of::<Hash>() + 1;
-        // The table has a power of two of slots, of which an eighth stays free.
-        (self.seen.capacity() * SLOT * 8 / 7) as u64
-    }
-
-    /// Returns the counts by provider.
-    #[must_use]
-    pub fn summaries(&self) -> &BTreeMap<Arc<str>, ProviderCounts> {
-        &self.providers
+        counts.open -= 1;
+        *counts.fate(fate) += 1;
+        true
     }
 
     /// Saves the correlation values of an accepted attempt, and counts it as a duplicate if an earlier one had one of them. Returns the source
     /// of the first such value.
     pub fn correlate(
         &mut self,
-        provider: &Arc<str>,
-        operation: &Arc<str>,
+        provider: &'static str,
+        operation: &'static str,
         correlations: &[Correlation],
     ) -> Option<&'static str> {
-        let mut repeated = None;
-        for correlation in correlations {
-            if !self.seen.insert(correlation.hash) && repeated.is_none() {
-                repeated = Some(correlation.by);
-            }
-        }
-        self.each(provider, operation, |c| c.duplicates += u64::from(repeated.is_some()));
-        if let Some(summary) = self.providers.get_mut(provider)
-            && (correlations.len() > 1 || summary.class == Class::KeyAdvisory)
-        {
-            for correlation in correlations {
-                *summary.duplicates_by.entry(correlation.by).or_default() +=
-                    u64::from(repeated == Some(correlation.by));
-            }
-        }
-        repeated
+        let index = *self.by_name.get(&(provider, operation))?;
+        self.operations[index].correlate(&mut self.seen, correlations)
     }
 
-    fn each(&mut self, provider: &Arc<str>, operation: &Arc<str>, change: impl Fn(&mut Counts)) {
-        if let Some(summary) = self.providers.get_mut(provider) {
-            change(&mut summary.counts);
-            change(summary.operations.entry(Arc::clone(operation)).or_default());
+    /// Returns about how many bytes the correlation values take.
+    #[must_use]
+    pub fn size(&self) -> u64 {
+        self.seen.size()
+    }
+
+    /// Returns whether no attempt was counted.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.operations.is_empty()
+    }
+
+    /// Returns the counts by provider.
+    #[must_use]
+    pub fn summaries(&self) -> BTreeMap<Arc<str>, ProviderCounts> {
+        let mut providers = BTreeMap::new();
+        self.add_to(&mut providers);
+        providers
+    }
+
+    /// Adds the counts to those of other scopes.
+    pub fn add_to(&self, providers: &mut BTreeMap<Arc<str>, ProviderCounts>) {
+        for operation in &self.operations {
+            let sum = providers.entry(operation.provider.into());
+            sum.or_insert_with(|| ProviderCounts::new(operation.class))
+                .add(operation);
         }
     }
 }
@@ -316,14 +339,14 @@ pub struct OutcomeResult {
 mod tests {
     use super::*;
 
-    fn scope_counts() -> (ScopeCounts, Arc<str>, Arc<str>) {
-        (ScopeCounts::default(), "stripe".into(), "charges.create".into())
+    fn scope_counts() -> (ScopeCounts, &'static str, &'static str) {
+        (ScopeCounts::default(), "stripe", "charges.create")
     }
 
     #[test]
     fn outcome_and_fate_are_counted_once_whatever_is_said_again() {
         let (mut scope_counts, provider, operation) = scope_counts();
-        scope_counts.begin(1, &provider, Class::KeyEnforced, &operation);
+        scope_counts.begin(1, provider, Class::KeyEnforced, operation);
         assert!(scope_counts.decide(1, Outcome::Accepted, &[], &[]).is_some());
         assert!(scope_counts.decide(1, Outcome::Failed, &[], &[]).is_none());
         assert!(scope_counts.finish(1, Fate::Withheld));
@@ -338,7 +361,7 @@ mod tests {
     #[test]
     fn a_fate_may_come_before_the_outcome() {
         let (mut scope_counts, provider, operation) = scope_counts();
-        scope_counts.begin(1, &provider, Class::KeyEnforced, &operation);
+        scope_counts.begin(1, provider, Class::KeyEnforced, operation);
         assert!(scope_counts.finish(1, Fate::Lost));
         let counts = scope_counts.summaries()["stripe"].counts;
         assert_eq!((counts.in_flight, counts.open, counts.lost), (1, 0, 1));
@@ -364,7 +387,7 @@ mod tests {
             ]
         };
         for (id, values) in [(1, values(1, 2)), (2, values(1, 2)), (3, values(3, 2))] {
-            scope_counts.begin(id, &provider, Class::KeyAdvisory, &operation);
+            scope_counts.begin(id, provider, Class::KeyAdvisory, operation);
             scope_counts.decide(id, Outcome::Accepted, &[], &values);
         }
         let summary = &scope_counts.summaries()["stripe"];
@@ -381,7 +404,7 @@ mod tests {
             hash: [1; 16],
         }];
         for (id, outcome) in [(1, Outcome::Refused), (2, Outcome::Replayed), (3, Outcome::Accepted)] {
-            scope_counts.begin(id, &provider, Class::KeyEnforced, &operation);
+            scope_counts.begin(id, provider, Class::KeyEnforced, operation);
             scope_counts.decide(id, outcome, &[], &value);
         }
         assert_eq!(scope_counts.summaries()["stripe"].counts.duplicates, 0);

@@ -1,6 +1,6 @@
 //! The entries of the journal and their indexes. Plain data behind the journal's lock.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use foldhash::HashMap;
@@ -14,11 +14,12 @@ const MIN_ENTRIES: usize = 100;
 
 #[derive(Debug, Default)]
 pub(super) struct Entries {
-    all: BTreeMap<u64, Entry>,
+    /// Boxed, because the map moves its values around and keeps room for twice as many.
+    all: BTreeMap<u64, Box<Entry>>,
     /// Entry ids by the revision of the last change. A reader that was away finds every entry that it missed.
     by_revision: BTreeMap<u64, u64>,
-    /// The ids of each scope's entries since its last reset.
-    by_scope: HashMap<Arc<str>, BTreeSet<u64>>,
+    /// The ids of each scope's entries since its last reset, in ascending order.
+    by_scope: HashMap<Arc<str>, VecDeque<u64>>,
     /// Evicted entries whose attempts have not ended. They are still needed for the log.
     in_flight: HashMap<u64, Entry>,
     /// The number of entries in `all` that a reset has removed, but that are not freed yet. No reader sees them.
@@ -33,7 +34,7 @@ pub(super) struct Entries {
 #[derive(Debug, Default)]
 pub struct RemovedEntries {
     whole: Entries,
-    ids: BTreeSet<u64>,
+    ids: VecDeque<u64>,
 }
 
 impl RemovedEntries {
@@ -46,18 +47,22 @@ impl RemovedEntries {
     /// Takes the entries that are no longer in the journal.
     pub(super) fn whole(&mut self) -> impl Iterator<Item = Entry> + use<> {
         let whole = std::mem::take(&mut self.whole);
-        whole.all.into_values().chain(whole.in_flight.into_values())
+        whole
+            .all
+            .into_values()
+            .map(|entry| *entry)
+            .chain(whole.in_flight.into_values())
     }
 }
 
 impl Entries {
-    /// Adds an entry.
-    pub(super) fn add_entry(&mut self, mut entry: Entry) {
+    /// Adds an entry. Its id must be the highest of its scope.
+    pub(super) fn add_entry(&mut self, mut entry: Box<Entry>) {
         self.revision += 1;
         entry.revision = self.revision;
         self.by_revision.insert(entry.revision, entry.id);
         let ids = self.by_scope.entry(Arc::clone(&entry.scope)).or_default();
-        ids.insert(entry.id);
+        ids.push_back(entry.id);
         self.excess_text_bytes += entry.excess_text_bytes();
         self.all.insert(entry.id, entry);
     }
@@ -80,13 +85,13 @@ impl Entries {
                 break;
             };
             let ids = self.by_scope.get_mut(&old.scope);
-            let is_current = ids.is_some_and(|ids| ids.remove(&old.id));
+            let is_current = ids.is_some_and(|ids| ids.pop_front_if(|id| *id == old.id).is_some());
             if !is_current {
                 self.removed -= 1;
                 removed.push(old);
                 continue;
             }
-            if self.by_scope.get(&old.scope).is_some_and(BTreeSet::is_empty) {
+            if self.by_scope.get(&old.scope).is_some_and(VecDeque::is_empty) {
                 self.by_scope.remove(&old.scope);
             }
             self.trimmed += 1;
@@ -103,22 +108,20 @@ impl Entries {
         (trimmed, removed)
     }
 
-    /// Changes an entry. Returns whether the journal still has it, and its log line if this change ended the attempt.
-    pub(super) fn update(&mut self, id: u64, change: impl FnOnce(&mut Entry)) -> (bool, Option<String>) {
+    /// Changes an entry. Returns its log line if this change ended the attempt.
+    pub(super) fn update(&mut self, id: u64, change: impl FnOnce(&mut Entry)) -> Option<String> {
         if let Some(entry) = self.in_flight.get_mut(&id) {
             change(entry);
             let line = entry.closed().then(|| entry.log_line());
             if line.is_some() {
                 self.in_flight.remove(&id);
             }
-            return (false, line);
+            return line;
         }
-        if self.get(id).is_none() {
-            return (false, None);
+        if self.removed > 0 && self.get(id).is_none() {
+            return None;
         }
-        let Some(entry) = self.all.get_mut(&id) else {
-            return (false, None);
-        };
+        let entry = self.all.get_mut(&id)?;
         let (was_closed, old_long_texts) = (entry.closed(), entry.excess_text_bytes());
         change(entry);
         self.excess_text_bytes = self.excess_text_bytes + entry.excess_text_bytes() - old_long_texts;
@@ -127,18 +130,25 @@ impl Entries {
         let old_revision = std::mem::replace(&mut entry.revision, self.revision);
         self.by_revision.remove(&old_revision);
         self.by_revision.insert(self.revision, id);
-        (true, line)
+        line
     }
 
     /// Returns an entry, unless it was removed. An evicted one is found until its attempt ends.
     pub(super) fn get(&self, id: u64) -> Option<&Entry> {
-        let listed = self.all.get(&id).filter(|entry| self.is_current(entry));
+        let listed = self
+            .all
+            .get(&id)
+            .map(Box::as_ref)
+            .filter(|entry| self.is_current(entry));
         listed.or_else(|| self.in_flight.get(&id))
     }
 
     /// Iterates over all entries in the order of arrival.
     pub(super) fn all(&self) -> impl DoubleEndedIterator<Item = &Entry> {
-        self.all.values().filter(|entry| self.is_current(entry))
+        self.all
+            .values()
+            .map(Box::as_ref)
+            .filter(|entry| self.is_current(entry))
     }
 
     /// Iterates over the entries that changed after a revision, in the order of their last change.
@@ -158,7 +168,7 @@ impl Entries {
             };
             return RemovedEntries {
                 whole: std::mem::replace(self, fresh),
-                ids: BTreeSet::new(),
+                ids: VecDeque::new(),
             };
         };
         let ids = self.by_scope.remove(scope).unwrap_or_default();
@@ -174,7 +184,7 @@ impl Entries {
     pub(super) fn free_some(&mut self, removed: &mut RemovedEntries) -> Vec<Entry> {
         let mut freed = Vec::new();
         while freed.len() < MAX_EVICTED
-            && let Some(id) = removed.ids.pop_first()
+            && let Some(id) = removed.ids.pop_front()
         {
             if let Some(entry) = self.remove(id) {
                 self.removed -= 1;
@@ -188,11 +198,11 @@ impl Entries {
         let entry = self.all.remove(&id)?;
         self.by_revision.remove(&entry.revision);
         self.excess_text_bytes -= entry.excess_text_bytes();
-        Some(entry)
+        Some(*entry)
     }
 
     fn is_current(&self, entry: &Entry) -> bool {
-        let find_id = || self.by_scope.get(&entry.scope)?.get(&entry.id);
-        self.removed == 0 || find_id().is_some()
+        let oldest = || self.by_scope.get(&entry.scope)?.front();
+        self.removed == 0 || oldest().is_some_and(|oldest| entry.id >= *oldest)
     }
 }

@@ -3,12 +3,13 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use serde::Serialize;
 use time::OffsetDateTime;
 use time::format_description::BorrowedFormatItem;
 use time::macros::format_description;
 
-use super::{Content, Correlation, Effect, Fate, Outcome, StoredBody};
+use super::{Content, Correlation, Effect, Evictable, Fate, Outcome, StoredBody};
 
 /// The client and connection of an attempt.
 #[derive(Clone, Copy, Debug)]
@@ -40,11 +41,11 @@ impl Peer {
 #[derive(Clone, Debug)]
 pub struct Arrival {
     /// The provider's name.
-    pub provider: Arc<str>,
+    pub provider: &'static str,
     /// The provider's class.
     pub class: super::Class,
     /// The operation.
-    pub operation: Arc<str>,
+    pub operation: &'static str,
     /// Method and path as rules see them, or the MAIL line on SMTP. Without secrets.
     pub line: String,
     /// The client and connection.
@@ -78,7 +79,7 @@ pub struct RecordedResponse {
 #[derive(Clone, Debug)]
 pub enum RecordedContent {
     /// Bytes, which may be evicted when the memory budget is used up.
-    Body(StoredBody),
+    Body(Evictable<Bytes>),
     /// A version of an object, rendered on demand.
     Content(Content),
 }
@@ -204,7 +205,7 @@ impl Entry {
         if &*self.scope != "default" {
             add(&["~", &self.scope, " "]);
         }
-        add(&[&self.arrival.provider, " ", &self.arrival.operation]);
+        add(&[self.arrival.provider, " ", self.arrival.operation]);
         if let Some(key) = &self.key {
             add(&[" key=", &one_word(&super::secrets::clean(key))]);
         }
@@ -310,9 +311,9 @@ fn shown(content: &[u8], max_bytes: usize) -> String {
 impl RecordedContent {
     /// Returns the bytes, unless they were evicted.
     #[must_use]
-    pub fn bytes(&self) -> Option<bytes::Bytes> {
+    pub fn bytes(&self) -> Option<Bytes> {
         match self {
-            Self::Body(body) => body.content(),
+            Self::Body(body) => body.get().as_deref().cloned(),
             Self::Content(content) => Some(content.bytes()),
         }
     }

@@ -116,41 +116,32 @@ impl Ledger {
     }
 
     /// Adds an entry. Evicts the oldest entries if there are too many, or if their texts are too long.
-    pub fn add_entry(&self, entry: Entry) {
-        let (revision, (trimmed, removed)) = {
-            let mut journal = self.lock();
-            journal.add_entry(entry);
-            let evicted = journal.trim(self.0.limits.entries, text_budget(self.0.limits.bodies));
-            (journal.revision, evicted)
-        };
-        drop(trimmed);
+    pub fn add_entry(&self, entry: Box<Entry>) -> JournalChange<'_> {
+        let mut journal = self.lock();
+        journal.add_entry(entry);
+        let (evicted, removed) = journal.trim(self.0.limits.entries, text_budget(self.0.limits.bodies));
+        drop(journal);
         removed.iter().for_each(log_cut_off);
-        self.0.changed.send_replace(revision);
+        JournalChange {
+            ledger: self,
+            log_line: None,
+            _evicted: evicted,
+        }
     }
 
     /// Changes an entry, unless it was evicted. Notifies subscribers in any case, since the counts include evicted attempts.
-    pub fn update(&self, id: u64, change: impl FnOnce(&mut Entry)) {
-        let (revision, line) = {
-            let mut journal = self.lock();
-            let (kept, line) = journal.update(id, change);
-            (kept.then_some(journal.revision), line)
-        };
-        if let Some(line) = line {
-            tracing::info!("{line}");
-        }
-        match revision {
-            Some(revision) => _ = self.0.changed.send_replace(revision),
-            None => self.0.changed.send_modify(|_| {}),
+    pub fn update(&self, id: u64, change: impl FnOnce(&mut Entry)) -> JournalChange<'_> {
+        JournalChange {
+            ledger: self,
+            log_line: self.lock().update(id, change),
+            _evicted: Vec::new(),
         }
     }
 
     /// Removes the entries of one scope, or all. They disappear at once. Pass the result to [`free`](Self::free) later to free the memory.
     pub fn forget(&self, scope: Option<&str>) -> RemovedEntries {
-        let (removed, revision) = {
-            let mut journal = self.lock();
-            (journal.forget(scope), journal.revision)
-        };
-        self.0.changed.send_replace(revision);
+        let removed = self.lock().forget(scope);
+        self.notify();
         removed
     }
 
@@ -206,7 +197,7 @@ impl Ledger {
         self.lock().get(id).cloned()
     }
 
-    /// Subscribes to the journal's revision, which grows with every change.
+    /// Subscribes to changes of the journal and the counts. The number grows with each.
     #[must_use]
     pub fn subscribe(&self) -> watch::Receiver<u64> {
         self.0.changed.subscribe()
@@ -237,6 +228,12 @@ impl Ledger {
         self.0.bodies.keep_part(head, part, (size, hash))
     }
 
+    /// Stores the body of an answer within the memory budget.
+    #[must_use]
+    pub fn keep_answer(&self, content: Bytes) -> RecordedContent {
+        RecordedContent::Body(self.0.bodies.keep_answer(content))
+    }
+
     /// Records an answer.
     #[must_use]
     pub fn record(&self, reply: &Reply) -> RecordedResponse {
@@ -259,7 +256,7 @@ impl Ledger {
         }
         headers.shrink_to_fit();
         let content = match &reply.content {
-            Content::Bytes(bytes) => RecordedContent::Body(self.keep(Bytes::new(), bytes.clone())),
+            Content::Bytes(bytes) => self.keep_answer(bytes.clone()),
             view @ Content::View(_) => RecordedContent::Content(view.clone()),
         };
         RecordedResponse {
@@ -269,8 +266,34 @@ impl Ledger {
         }
     }
 
+    /// Wakes the subscribers. Whoever subscribes later reads later too, and so finds the change.
+    fn notify(&self) {
+        if self.0.changed.receiver_count() > 0 {
+            self.0.changed.send_modify(|changes| *changes += 1);
+        }
+    }
+
     fn lock(&self) -> MutexGuard<'_, Entries> {
         self.0.journal.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// A change that the journal already has. Dropping it writes the log, wakes the subscribers, and frees evicted entries.
+///
+/// That takes longer than the change itself. So a caller that has locked a world keeps this value until it has unlocked it.
+#[derive(Debug)]
+pub struct JournalChange<'l> {
+    ledger: &'l Ledger,
+    log_line: Option<String>,
+    _evicted: Vec<Entry>,
+}
+
+impl Drop for JournalChange<'_> {
+    fn drop(&mut self) {
+        if let Some(line) = &self.log_line {
+            tracing::info!("{line}");
+        }
+        self.ledger.notify();
     }
 }
 

@@ -12,6 +12,7 @@ mod journal;
 mod outcome;
 mod reply;
 pub mod secrets;
+mod seen;
 mod text;
 mod unmatched;
 
@@ -22,7 +23,7 @@ pub use entry::{
     Arrival, Entry, FiredRule, LateFacts, MAX_SHOWN_BYTES, Peer, RecordedContent, RecordedResponse, RelayRecord,
     rfc3339,
 };
-pub use journal::{JournalLimits, Ledger};
+pub use journal::{JournalChange, JournalLimits, Ledger};
 pub use outcome::{Class, Fate, Outcome};
 pub use reply::{Content, RenderBody, Reply};
 pub use text::escape_non_utf8;

@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 use super::tx::Tx;
 use super::world::{World, WorldState};
 use super::{LateCorrelation, Scope, Shared, Stale, lock};
-use crate::ledger::{Arrival, Correlation, Effect, Entry, Fate, FiredRule, LateFacts, Ledger, Outcome};
+use crate::ledger::{Arrival, Correlation, Effect, Entry, Fate, FiredRule, JournalChange, LateFacts, Ledger, Outcome};
 
 /// The outcome of an attempt, as the ledger records it.
 #[derive(Debug)]
@@ -26,7 +26,7 @@ pub struct AttemptHandle {
     shared: Arc<Shared>,
     world: Arc<World>,
     generation: u64,
-    world_reset: CancellationToken,
+    world_reset: Arc<CancellationToken>,
     id: u64,
     /// The outcome if the attempt ends without a decision.
     fallback: Outcome,
@@ -37,7 +37,7 @@ pub struct AttemptHandle {
 
 impl std::fmt::Debug for AttemptHandle {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Ticket")
+        f.debug_struct("AttemptHandle")
             .field("scope", &self.world.scope)
             .field("generation", &self.generation)
             .field("id", &self.id)
@@ -57,21 +57,20 @@ impl AttemptHandle {
         shared: Arc<Shared>,
         world: Arc<World>,
         arrival: Arrival,
-        wanted: impl FnOnce(&mut Tx<'_>) -> bool,
+        wanted: impl FnOnce(&mut WorldState) -> bool,
     ) -> Option<Self> {
         let ledger = &shared.ledger;
         let mut state = world.lock();
-        let now = shared.now().saturating_add(state.clock);
-        if !wanted(&mut Tx::new(&mut state, now)) {
+        if !wanted(&mut state) {
             return None;
         }
         let id = ledger.next_id();
         state
             .counts
-            .begin(id, &arrival.provider, arrival.class, &arrival.operation);
+            .begin(id, arrival.provider, arrival.class, arrival.operation);
         let generation = state.generation;
-        let world_reset = state.world_reset.clone();
-        ledger.add_entry(Entry {
+        let world_reset = Arc::clone(&state.world_reset);
+        let added = ledger.add_entry(Box::new(Entry {
             id,
             revision: 0,
             generation,
@@ -93,8 +92,9 @@ impl AttemptHandle {
             request: None,
             answer: None,
             relayed: None,
-        });
+        }));
         drop(state);
+        drop(added);
         Some(Self {
             exempt: false,
             shared,
@@ -214,10 +214,10 @@ impl AttemptHandle {
         let now = self.shared.now().saturating_add(state.clock);
         let mut tx = Tx::new(&mut state, now);
         let result = work(&mut tx);
-        let commit = std::mem::take(&mut tx.commit);
+        let mut commit = std::mem::take(&mut tx.commit);
         let (decision, answer) = on_commit(&result, &commit.effects);
         if let Some(decision) = decision {
-            let effects = commit.effects.clone();
+            let effects = std::mem::take(&mut commit.effects);
             Self::record_decision(
                 &self.shared.ledger,
                 &mut state,
@@ -233,14 +233,14 @@ impl AttemptHandle {
 
     /// Returns a handle that adds the value by which duplicates are recognised after the commit. The operation is that of the attempt.
     #[must_use]
-    pub fn late_correlation(&self, provider: &str, operation: &str) -> LateCorrelation {
+    pub fn late_correlation(&self, provider: &'static str, operation: &'static str) -> LateCorrelation {
         LateCorrelation {
             shared: Arc::clone(&self.shared),
             world: Arc::clone(&self.world),
             generation: self.generation,
             id: self.id,
-            provider: provider.into(),
-            operation: operation.into(),
+            provider,
+            operation,
         }
     }
 
@@ -279,13 +279,14 @@ impl AttemptHandle {
         self.finished = true;
         let mut state = self.world.lock();
         if state.generation == self.generation && state.counts.finish(self.id, fate) {
-            self.note(|entry| {
+            let ended = Self::update(self.ledger(), self.id, &self.late_facts, |entry| {
                 entry.fate = Some(fate);
                 entry.sent += bytes;
                 entry.ended = Some(OffsetDateTime::now_utc());
             });
+            drop(state);
+            drop(ended);
         }
-        drop(state);
         self.ledger().answer_ended(self.id);
     }
 
@@ -293,12 +294,17 @@ impl AttemptHandle {
         &self.world
     }
 
-    fn update(ledger: &Ledger, id: u64, late_facts: &Mutex<LateFacts>, change: impl FnOnce(&mut Entry)) {
+    fn update<'l>(
+        ledger: &'l Ledger,
+        id: u64,
+        late_facts: &Mutex<LateFacts>,
+        change: impl FnOnce(&mut Entry),
+    ) -> JournalChange<'l> {
         let late_facts = std::mem::take(&mut *lock(late_facts));
         ledger.update(id, |entry| {
             late_facts.enter(entry);
             change(entry);
-        });
+        })
     }
 
     fn record_decision(

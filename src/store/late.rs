@@ -11,8 +11,8 @@ pub struct LateCorrelation {
     pub(super) world: Arc<World>,
     pub(super) generation: u64,
     pub(super) id: u64,
-    pub(super) provider: Arc<str>,
-    pub(super) operation: Arc<str>,
+    pub(super) provider: &'static str,
+    pub(super) operation: &'static str,
 }
 
 impl std::fmt::Debug for LateCorrelation {
@@ -30,7 +30,7 @@ impl LateCorrelation {
         if state.generation != self.generation {
             return;
         }
-        let duplicate = state.counts.correlate(&self.provider, &self.operation, &[correlation]);
+        let duplicate = state.counts.correlate(self.provider, self.operation, &[correlation]);
         self.shared.ledger.update(self.id, |entry| {
             entry.correlations.push(correlation);
             entry.duplicate = duplicate;

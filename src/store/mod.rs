@@ -152,7 +152,10 @@ impl Store {
         // The suite's own attempts are never refused: they do what a client was promised.
         self.make_room();
         let world = self.0.worlds.get(scope)?;
-        AttemptHandle::begin_if(Arc::clone(&self.0), world, arrival, wanted)
+        AttemptHandle::begin_if(Arc::clone(&self.0), world, arrival, |state| {
+            let now = self.0.now().saturating_add(state.clock);
+            wanted(&mut Tx::new(state, now))
+        })
     }
 
     /// Returns the earliest time, on the suite's clock, at which work is due in a scope or in any, and that scope.
@@ -204,12 +207,7 @@ impl Store {
         let _no_reset = self.0.resetting.read().unwrap_or_else(PoisonError::into_inner);
         let mut providers: BTreeMap<Arc<str>, ProviderCounts> = BTreeMap::new();
         for world in self.0.worlds.all() {
-            for (name, summary) in world.lock().counts.summaries() {
-                let sum = providers
-                    .entry(Arc::clone(name))
-                    .or_insert_with(|| ProviderCounts::new(summary.class));
-                sum.add(summary);
-            }
+            world.lock().counts.add_to(&mut providers);
         }
         Snapshot {
             generation: self.0.generation.load(Ordering::Relaxed),

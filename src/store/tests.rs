@@ -109,9 +109,9 @@ fn a_clock_stops_at_the_end_of_time() {
 
 fn arrival() -> Arrival {
     Arrival {
-        provider: "orders".into(),
+        provider: "orders",
         class: Class::KeyEnforced,
-        operation: "orders.create".into(),
+        operation: "orders.create",
         line: "POST /orders".to_owned(),
         peer: Peer::NO_CLIENT,
     }
@@ -216,7 +216,7 @@ fn every_attempt_has_one_line_in_the_log_though_its_entry_was_trimmed_in_flight(
         }));
         let begin = |n: usize| {
             let mut arrival = arrival();
-            arrival.operation = format!("number-{n}.").into();
+            arrival.operation = format!("number-{n}.").leak();
             store.begin(&Scope::default(), arrival).unwrap()
         };
         let mut handles: Vec<AttemptHandle> = (0..5).map(begin).collect();

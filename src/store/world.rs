@@ -29,8 +29,8 @@ pub(crate) struct WorldState {
     pub(crate) since: OffsetDateTime,
     pub(crate) clock: Duration,
     pub(crate) counts: ScopeCounts,
-    /// Cancelled by the next reset, which ends all holds and hangs.
-    pub(super) world_reset: CancellationToken,
+    /// Cancelled by the next reset, which ends all holds and hangs. In an `Arc`, because cloning a token takes a lock.
+    pub(super) world_reset: Arc<CancellationToken>,
     tables: HashMap<&'static str, HashMap<Arc<str>, Table>>,
     uniques: HashMap<&'static str, Partitioned<Arc<str>>>,
     reservations: Partitioned<KeyReservation>,
@@ -50,7 +50,7 @@ impl WorldState {
             since: OffsetDateTime::now_utc(),
             clock: Duration::ZERO,
             counts: ScopeCounts::default(),
-            world_reset: CancellationToken::new(),
+            world_reset: Arc::default(),
             tables: HashMap::new(),
             uniques: HashMap::new(),
             reservations: HashMap::new(),
@@ -216,7 +216,7 @@ impl World {
     /// Returns whether nothing has happened in the world since the last reset.
     pub(crate) fn is_blank(&self) -> bool {
         let state = self.lock();
-        state.counts.summaries().is_empty() && !state.touched && state.clock.is_zero()
+        state.counts.is_empty() && !state.touched && state.clock.is_zero()
     }
 
     pub(crate) fn snapshot(&self) -> Snapshot {
@@ -224,13 +224,13 @@ impl World {
         Snapshot {
             generation: state.generation,
             since: state.since,
-            providers: state.counts.summaries().clone(),
+            providers: state.counts.summaries(),
         }
     }
 
     /// Returns the token that the next reset cancels.
     pub(crate) fn world_reset(&self) -> CancellationToken {
-        self.lock().world_reset.clone()
+        CancellationToken::clone(&self.lock().world_reset)
     }
 
     /// Resets these worlds in one moment, and calls `on_reset` under their locks. Attempts that began earlier change nothing any more;

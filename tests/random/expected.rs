@@ -90,8 +90,8 @@ impl Expected {
         let effects: Vec<(&str, u64)> = entry.effects.iter().map(|e| (&*e.kind, e.count)).collect();
         let fired: Vec<&str> = entry.fired.iter().map(|fired| &*fired.rule).collect();
         let request = &sent.request;
-        same("provider", &request.provider, &&*entry.arrival.provider)?;
-        same("operation", &request.operation, &&*entry.arrival.operation)?;
+        same("provider", &request.provider, &entry.arrival.provider)?;
+        same("operation", &request.operation, &entry.arrival.operation)?;
         same("outcome", &self.outcome, &outcome)?;
         same("effects", &self.effects, &effects)?;
         same("rules that fired", &self.fired, &fired)?;

@@ -194,9 +194,9 @@ impl TestProvider {
 
 fn arrival(operation: &'static str) -> Arrival {
     Arrival {
-        provider: "stripe".into(),
+        provider: "stripe",
         class: Class::KeyEnforced,
-        operation: operation.into(),
+        operation,
         line: String::new(),
         peer: Peer {
             address: ([127, 0, 0, 1], 1).into(),

@@ -43,9 +43,9 @@ impl Suite {
             body: body.into(),
         };
         let arrival = Arrival {
-            provider: "webhook".into(),
+            provider: "webhook",
             class: Class::KeyAdvisory,
-            operation: request.operation.name.into(),
+            operation: request.operation.name,
             line: String::new(),
             peer: Peer {
                 address: SocketAddr::from((Ipv4Addr::LOCALHOST, 1)),

@@ -257,12 +257,13 @@ pub(crate) async fn serve<F>(
         _ if connection.response_meter.is_cut() => return stream.cut(stop).await,
         Some(AfterRequests::Upgrade(upgrade, (ledger, id))) => {
             let (up, down) = tunnel::join(stream, read, upgrade, stop).await;
-            return ledger.update(id, |entry| {
+            ledger.update(id, |entry| {
                 entry.note_relayed(|relayed, now| {
                     (relayed.up, relayed.down) = (relayed.up + up, relayed.down + down);
                     relayed.last_byte = Some(now);
                 });
             });
+            return;
         }
         None => {
             if !connection.secure && read.first() == Some(&tls::FIRST_BYTE) {

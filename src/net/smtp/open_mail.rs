@@ -64,9 +64,9 @@ impl SmtpClient {
     /// Begins an attempt. Its transaction is opened by [`Self::open`].
     pub(crate) fn begin(&self, line: &str) -> Result<AttemptHandle, NoRoom> {
         let arrival = Arrival {
-            provider: self.info.name.into(),
+            provider: self.info.name,
             class: self.info.class,
-            operation: SEND_OPERATION.into(),
+            operation: SEND_OPERATION,
             line: secrets::clean(line).into_owned(),
             peer: self.peer,
         };

@@ -16,7 +16,7 @@ use tokio_util::task::TaskTracker;
 
 use super::progress::{MAX_RECORDED_BODY, UploadProgress};
 use super::silence::SilenceTimer;
-use crate::ledger::{Ledger, RecordedContent, secrets};
+use crate::ledger::{Ledger, secrets};
 
 /// An error that ended a response early.
 #[derive(Debug, thiserror::Error)]
@@ -150,11 +150,10 @@ impl DownloadState {
             ..
         } = self;
         upload_progress.response_ended.cancel();
-        let part = secrets::clean_bytes(&part).into_owned();
-        let body = ledger.keep(Bytes::new(), part.into());
+        let body = ledger.keep_answer(secrets::clean_bytes(&part).into_owned().into());
         ledger.update(id, |entry| {
             if let Some(answer) = &mut entry.answer {
-                answer.content = RecordedContent::Body(body);
+                answer.content = body;
             }
             entry.note_relayed(|relayed, now| {
                 relayed.down = bytes;

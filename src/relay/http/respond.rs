@@ -159,9 +159,9 @@ fn arrival(
 ) -> Arrival {
     let path = head.uri.path_and_query().map_or("/", |path| path.as_str());
     Arrival {
-        provider: http_relay.relay.info.name.into(),
+        provider: http_relay.relay.info.name,
         class: http_relay.relay.info.class,
-        operation: operation.into(),
+        operation,
         line: secrets::clean(&format!("{} {path}", head.method)).into_owned(),
         peer: connection.peer,
     }

@@ -72,9 +72,9 @@ impl OpenTransaction {
         line: String,
     ) -> Result<Self, NoRoom> {
         let arrival = Arrival {
-            provider: relay.info.name.into(),
+            provider: relay.info.name,
             class: relay.info.class,
-            operation: operation.into(),
+            operation,
             line,
             peer,
         };

@@ -26,9 +26,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 pub(in crate::relay) async fn serve(relay: Arc<Relay>, socket: Socket, peer: Peer) {
     let scope = relay.spec.scope.clone().unwrap_or_default();
     let arrival = Arrival {
-        provider: relay.info.name.into(),
+        provider: relay.info.name,
         class: relay.info.class,
-        operation: CONNECTION.into(),
+        operation: CONNECTION,
         line: format!("connection to {}", relay.spec.upstream),
         peer,
     };

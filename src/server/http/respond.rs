@@ -160,9 +160,9 @@ async fn attempt(
         head.uri.path_and_query().map_or("/", |p| p.as_str())
     );
     let arrival = Arrival {
-        provider: info.name.into(),
+        provider: info.name,
         class: info.class,
-        operation: operation.name.into(),
+        operation: operation.name,
         line: secrets::clean(&line).into_owned(),
         peer: connection.peer,
     };

@@ -153,7 +153,7 @@ async fn a_delay_is_where_it_should_be_and_as_long_as_it_should_be() {
             app.order("a").await;
             let accepted = app.entries().into_iter().find(|e| !e.fired.is_empty()).unwrap();
             assert_eq!(
-                &*accepted.arrival.operation, "orders.create",
+                accepted.arrival.operation, "orders.create",
                 "a delay acts after the commit unless told"
             );
         },

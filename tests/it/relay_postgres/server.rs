@@ -258,7 +258,7 @@ impl App {
     /// Returns the rows of each attempt, in their order; none where an attempt has none.
     pub(crate) fn rows_by_attempt(&self) -> Vec<Option<u64>> {
         let entries = self.entries();
-        let mut entries: Vec<_> = entries.iter().filter(|e| &*e.arrival.provider == "pg").collect();
+        let mut entries: Vec<_> = entries.iter().filter(|e| e.arrival.provider == "pg").collect();
         entries.sort_by_key(|e| e.id);
         let rows = entries
             .iter()

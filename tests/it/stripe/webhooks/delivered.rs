@@ -46,7 +46,7 @@ async fn an_event_goes_to_its_endpoint_signed_and_names_the_key_of_its_request()
             let entries = app.entries();
             let entry = entries
                 .iter()
-                .find(|e| &*e.arrival.operation == "events.deliver")
+                .find(|e| e.arrival.operation == "events.deliver")
                 .unwrap();
             assert_eq!(entry.key.as_deref(), told["id"].as_str());
         },

@@ -47,7 +47,7 @@ fn tries(app: &App) -> Vec<(String, String)> {
     let entries = app
         .entries()
         .into_iter()
-        .filter(|e| &*e.arrival.provider == "stripe-webhooks");
+        .filter(|e| e.arrival.provider == "stripe-webhooks");
     let word = |value: Option<&'static str>| value.unwrap_or("none").to_owned();
     entries
         .map(|e| (word(e.outcome.map(|o| o.as_str())), word(e.fate.map(|f| f.as_str()))))
