@@ -117,10 +117,6 @@ pub fn check_key(tx: &mut Tx<'_>, key: &Key, attempt: u64) -> KeyStatus {
 pub fn record(tx: &mut Tx<'_>, key: &Key, reply: &Reply, reference: Arc<str>) {
     let accepted = tx.has_effects();
     tx.enter(&key.partition);
-    if tx.get::<Record>(&key.value).is_some() {
-        // The new record gets a new place, because records leave in the order in which they expire.
-        tx.remove::<Record>(&key.value);
-    }
     tx.put(Record {
         value: Arc::clone(&key.value),
         fingerprint: key.fingerprint,

@@ -1,15 +1,24 @@
 //! The limit on the memory of all worlds together. Past it, the oldest objects that nothing needs any more leave.
 
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::NoRoom;
 use super::table::LAST_INITIAL;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The share of the limit, in percent, at which the log warns that objects will soon leave.
 const NEAR: u64 = 80;
 /// The number of positions by which one step goes on. Each world is locked only for one step, and every attempt of that world waits so long.
-const STEP: u64 = 128;
+pub(super) const STEP: usize = 128;
+
+/// What one step of making room did.
+#[derive(Default)]
+pub(super) struct Eviction {
+    /// The number of objects that left.
+    pub(super) objects: u64,
+    /// The number of worlds and tables that it looked at.
+    pub(super) visited: u64,
+}
 
 /// How much of the memory for objects and keys is used, and what has left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
@@ -71,24 +80,25 @@ impl Memory {
         self.used.load(Ordering::Relaxed) > self.limit
     }
 
-    /// Lets the oldest objects leave until there is room. `evict` removes those up to a position from all worlds, and returns their
-    /// number. Returns whether there is room now, or another attempt is making some.
-    pub(super) fn make_room(&self, mut evict: impl FnMut(u64) -> u64) -> bool {
+    /// Lets the oldest objects leave until there is room. `evict` removes those up to a position from all worlds.
+    /// Returns whether there is room now, or another attempt is making some.
+    pub(super) fn make_room(&self, mut evict: impl FnMut(u64) -> Eviction) -> bool {
         let Ok(mut horizon) = self.horizon.try_lock() else {
             return true;
         };
         while self.is_full() {
-            let end = self.position.load(Ordering::Relaxed);
-            *horizon = end.min(*horizon + STEP);
-            let evicted = evict(*horizon);
-            let before = self.evicted.fetch_add(evicted, Ordering::Relaxed);
-            if before == 0 && evicted > 0 {
+            let Eviction { objects, visited } = evict(*horizon);
+            if objects == 0 {
+                let end = self.position.load(Ordering::Relaxed);
+                if *horizon == end {
+                    return !self.is_full();
+                }
+                // A step looks at every table. With thousands of scopes it must go further to be worth that.
+                *horizon = end.min(*horizon + STEP as u64 + visited);
+            } else if self.evicted.fetch_add(objects, Ordering::Relaxed) == 0 {
                 tracing::warn!(
                     "--memory is full: the oldest objects and expired keys leave from now on, and counts stay exact"
                 );
-            }
-            if evicted == 0 && *horizon == end {
-                return !self.is_full();
             }
         }
         true

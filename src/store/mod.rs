@@ -33,8 +33,8 @@ use freeing::Freeing;
 pub use handle::{AttemptDecision, AttemptHandle};
 pub use initial::InitialState;
 pub use late::LateCorrelation;
-use memory::Memory;
 pub use memory::MemoryUse;
+use memory::{Eviction, Memory};
 pub use scope::{InvalidScope, Scope};
 pub use table::{Object, Retention};
 use timers::Timers;
@@ -244,8 +244,11 @@ impl Store {
     /// Lets the oldest objects leave if the memory is full. Returns whether there is room.
     fn make_room(&self) -> bool {
         let evict = |until| {
-            let (worlds, now) = (self.0.worlds.all(), self.0.now());
-            worlds.iter().map(|world| world.evict(until, now)).sum()
+            let (mut eviction, now) = (Eviction::default(), self.0.now());
+            for world in self.0.worlds.all() {
+                world.evict(until, now, &mut eviction);
+            }
+            eviction
         };
         !self.0.memory.is_full() || self.0.memory.make_room(evict)
     }

@@ -2,11 +2,14 @@
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::BuildHasher as _;
 use std::ops::Bound::{Excluded, Included};
 use std::ops::{Bound, RangeBounds as _};
 use std::sync::Arc;
 
+use foldhash::fast::RandomState;
 use foldhash::{HashMap, HashMapExt as _};
+use hashbrown::HashTable;
 use time::OffsetDateTime;
 
 /// An object in the store, kept as immutable versions. Each type has a table of its own, and no two types may share a table name.
@@ -45,27 +48,23 @@ pub enum Retention {
 }
 
 impl Retention {
-    fn is_over(self, now: OffsetDateTime) -> bool {
+    /// Returns the time from which the object can leave; none if it has to stay.
+    fn end(self) -> Option<OffsetDateTime> {
         match self {
-            Self::Needed => false,
-            Self::Until(end) => end <= now,
-            Self::Finished => true,
+            Self::Needed => None,
+            Self::Until(end) => Some(end),
+            Self::Finished => Some(OffsetDateTime::UNIX_EPOCH),
         }
     }
 }
 
 /// An object of any type.
 pub(crate) trait AnyObject: Any + Send + Sync {
-    fn id(&self) -> Arc<str>;
     fn retention(&self) -> Retention;
     fn size(&self) -> u64;
 }
 
 impl<T: Object> AnyObject for T {
-    fn id(&self) -> Arc<str> {
-        Object::id(self)
-    }
-
     fn retention(&self) -> Retention {
         Object::retention(self)
     }
@@ -84,57 +83,92 @@ pub(crate) type Version = Arc<dyn AnyObject>;
 /// The last position for initial objects, which never leave.
 pub(super) const LAST_INITIAL: u64 = 1 << 32;
 
-pub(crate) struct Table {
-    order: HashMap<Arc<str>, u64>,
-    rows: BTreeMap<u64, Version>,
-    next: u64,
-    /// Up to this position, all rows have left that could.
-    swept: u64,
-    /// The rows before that position that can leave since a later change.
-    late: BTreeSet<u64>,
-    /// The sum of [`AnyObject::size`].
+/// An object in its table.
+pub(super) struct Row {
+    pub(super) id: Arc<str>,
+    version: Version,
+    /// About how many bytes the largest version so far took. A small change of a large object leaves it large.
     size: u64,
 }
 
-impl Default for Table {
-    fn default() -> Self {
-        Self {
-            order: HashMap::new(),
-            rows: BTreeMap::new(),
-            next: 0,
-            swept: LAST_INITIAL,
-            late: BTreeSet::new(),
-            size: 0,
-        }
-    }
+#[derive(Default)]
+pub(crate) struct Table {
+    /// The rows by position, which is the order of their creation.
+    rows: BTreeMap<u64, Row>,
+    /// The hash of each row's id, and its position. So the index grows, and drops a row, without reading other rows' ids.
+    index: HashTable<(u64, u64)>,
+    hasher: RandomState,
+    /// The highest position so far.
+    last: u64,
+    /// The rows up to this position have left, or are needed, or are in `waiting`.
+    swept: u64,
+    /// The positions that could not leave in their turn, by the time from which they can.
+    waiting: BTreeSet<(OffsetDateTime, u64)>,
+    /// The sum of the rows' sizes.
+    size: u64,
 }
 
 impl Table {
     pub(crate) fn get(&self, id: &str) -> Option<&Version> {
-        self.rows.get(self.order.get(id)?)
+        self.find(id).map(|(_, row)| &row.version)
     }
 
-    /// Stores a version. A new id goes to the end, at this position or a later one; a known id keeps its position.
-    pub(crate) fn put(&mut self, id: Arc<str>, version: Version, position: u64) {
-        let position = *self.order.entry(id).or_insert_with(|| {
-            self.next = position.max(self.next + 1);
-            self.next
-        });
-        if (LAST_INITIAL + 1..=self.swept).contains(&position) && version.retention() != Retention::Needed {
-            self.late.insert(position);
+    /// Stores a version, with about how many bytes of a request it keeps. A new id goes to the end, at this position or a later one; a known
+    /// id keeps its position.
+    pub(super) fn put(&mut self, id: Arc<str>, version: Version, input_size: u64, position: u64) {
+        let (position, old_size) = match self.find(&id) {
+            Some((position, old)) => (position, old.size),
+            None => {
+                self.last = position.max(self.last + 1);
+                let hash = self.hasher.hash_one(&*id);
+                self.index.insert_unique(hash, (hash, self.last), |(hash, _)| *hash);
+                (self.last, 0)
+            }
+        };
+        if (LAST_INITIAL + 1..=self.swept).contains(&position) {
+            self.waiting
+                .extend(version.retention().end().map(|end| (end, position)));
         }
-        self.size += version.size();
-        if let Some(old) = self.rows.insert(position, version) {
-            self.size -= old.size();
-        }
+        let size = old_size.max(version.size() + input_size);
+        self.size += size - old_size;
+        self.rows.insert(position, Row { id, version, size });
     }
 
-    pub(crate) fn remove(&mut self, id: &str) {
-        if let Some(position) = self.order.remove(id)
-            && let Some(old) = self.rows.remove(&position)
+    pub(super) fn remove(&mut self, id: &str) {
+        if let Some((position, _)) = self.find(id)
+            && let Some(row) = self.rows.remove(&position)
         {
-            self.size -= old.size();
+            self.forget(position, &row);
         }
+    }
+
+    /// Removes and returns the rows up to a position that can leave now. Of those that had to wait it takes no more than `most`.
+    pub(super) fn evict(&mut self, until: u64, now: OffsetDateTime, most: usize) -> Vec<(u64, Row)> {
+        let mut evicted = Vec::new();
+        while evicted.len() < most
+            && let Some(&(_, position)) = self.waiting.first().filter(|(end, _)| *end <= now)
+        {
+            self.waiting.pop_first();
+            // The row may have changed while it waited.
+            let is_over = |_: &u64, row: &mut Row| row.version.retention().end().is_some_and(|end| end <= now);
+            evicted.extend(self.rows.extract_if(position..=position, is_over));
+        }
+        let swept = self.swept.max(LAST_INITIAL);
+        if until > swept {
+            self.swept = until;
+            let leaves = |position: &u64, row: &mut Row| match row.version.retention().end() {
+                Some(end) if end > now => {
+                    self.waiting.insert((end, *position));
+                    false
+                }
+                end => end.is_some(),
+            };
+            evicted.extend(self.rows.extract_if((Excluded(swept), Included(until)), leaves));
+        }
+        for (position, row) in &evicted {
+            self.forget(*position, row);
+        }
+        evicted
     }
 
     /// Returns about how many bytes the table takes.
@@ -142,35 +176,29 @@ impl Table {
         self.size
     }
 
-    /// Lists objects up to a position that can leave now, the oldest first, but not many more than `most`.
-    pub(super) fn leaving(&mut self, until: u64, now: OffsetDateTime, most: usize) -> Vec<Arc<str>> {
-        let mut ids = Vec::new();
-        self.late.retain(|position| {
-            let version = self.rows.get(position);
-            let retention = version.map_or(Retention::Needed, |version| version.retention());
-            let leaves = retention.is_over(now);
-            ids.extend(version.filter(|_| leaves).map(|version| version.id()));
-            !leaves && retention != Retention::Needed
-        });
-        for (position, version) in self.rows.range((Excluded(self.swept.min(until)), Included(until))) {
-            match version.retention() {
-                Retention::Needed => {}
-                retention if ids.len() < most && retention.is_over(now) => ids.push(version.id()),
-                // Those behind it expire later still.
-                _ => break,
-            }
-            self.swept = *position;
-        }
-        ids
-    }
-
     pub(crate) fn len(&self) -> usize {
         self.rows.len()
     }
 
-    /// Iterates from the oldest to the newest.
-    pub(crate) fn rows(&self) -> impl DoubleEndedIterator<Item = &Version> {
-        self.rows.values()
+    /// Iterates over the ids, from the oldest to the newest.
+    pub(super) fn ids(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.rows.values().map(|row| &row.id)
+    }
+
+    fn find(&self, id: &str) -> Option<(u64, &Row)> {
+        let hash = self.hasher.hash_one(id);
+        let candidates = self.index.iter_hash(hash).filter(|(other, _)| *other == hash);
+        let mut rows = candidates.map(|(_, position)| (*position, &self.rows[position]));
+        rows.find(|(_, row)| *row.id == *id)
+    }
+
+    /// Takes a removed row out of the index and the size.
+    fn forget(&mut self, position: u64, row: &Row) {
+        let hash = self.hasher.hash_one(&*row.id);
+        if let Ok(entry) = self.index.find_entry(hash, |(_, other)| *other == position) {
+            entry.remove();
+        }
+        self.size -= row.size;
     }
 }
 
@@ -197,7 +225,7 @@ impl<'t> TableView<'t> {
             added: BTreeMap::new(),
             positions: HashMap::new(),
         };
-        let end = table.map_or(0, |table| table.next);
+        let end = table.map_or(0, |table| table.last);
         let mut next = end;
         for (id, version) in changes {
             let position = view.position(id).or_else(|| {
@@ -219,7 +247,7 @@ impl<'t> TableView<'t> {
     pub(crate) fn position(&self, id: &str) -> Option<u64> {
         match self.positions.get(id) {
             Some(position) => *position,
-            None => self.table?.order.get(id).copied(),
+            None => self.table?.find(id).map(|(position, _)| position),
         }
     }
 
@@ -233,7 +261,7 @@ impl<'t> TableView<'t> {
         } = self;
         added.retain(|position, _| range.contains(position));
         let rows = table.into_iter().flat_map(move |table| table.rows.range(range));
-        rows.filter_map(move |(position, version)| changed.get(position).copied().unwrap_or(Some(version)))
+        rows.filter_map(move |(position, row)| changed.get(position).copied().unwrap_or(Some(&row.version)))
             .chain(added.into_values())
     }
 }

@@ -17,6 +17,8 @@ pub(crate) struct Commit {
     pub(crate) changes: Vec<Change>,
     pub(crate) claims: Vec<Claim>,
     pub(crate) effects: Vec<Effect>,
+    /// About how many bytes of the request each changed object keeps.
+    pub(crate) input_size: u64,
 }
 
 #[derive(Clone)]
@@ -182,10 +184,16 @@ impl<'a> Tx<'a> {
             .filter(|c| c.version.is_some() && table.get(&c.id).is_none())
             .count();
         let over = (table.len() + fresh).saturating_sub(most);
-        let oldest: Vec<_> = table.rows().take(over).filter_map(downcast::<T>).collect();
-        for object in oldest {
-            self.remove::<T>(&object.id());
+        let oldest: Vec<_> = table.ids().take(over).cloned().collect();
+        for id in oldest {
+            self.change::<T>(id, None, None);
         }
+    }
+
+    /// Counts so many bytes more against the memory limit for each object of this transaction. For providers whose objects keep texts of
+    /// the request, and do not report them in [`Object::extra_size`].
+    pub fn set_input_size(&mut self, bytes: usize) {
+        self.commit.input_size = bytes as u64;
     }
 
     /// Reserves a value in a unique index for an object.

@@ -7,10 +7,10 @@ use time::{Duration, OffsetDateTime};
 use tokio_util::sync::CancellationToken;
 
 use super::due_queue::DueQueue;
-use super::memory::Memory;
+use super::memory::{Eviction, Memory, STEP};
 use super::table::Table;
 use super::timers::Timers;
-use super::tx::{Change, Commit, Tx};
+use super::tx::{Commit, Tx};
 use super::{InitialState, Scope, Snapshot};
 use crate::ledger::ScopeCounts;
 
@@ -109,7 +109,7 @@ impl WorldState {
             let table = table.entry(change.partition).or_default();
             let before = table.size();
             match change.version {
-                Some(version) => table.put(change.id, version, position),
+                Some(version) => table.put(change.id, version, commit.input_size, position),
                 None => table.remove(&change.id),
             }
             self.size = self.size + table.size() - before;
@@ -175,30 +175,33 @@ impl World {
         }
     }
 
-    /// Removes the objects up to a position that can leave, and returns their number. One call removes only some of those that could leave
-    /// only later, so that the world is never locked for long.
-    pub(super) fn evict(&self, until: u64, now: OffsetDateTime) -> u64 {
-        const MOST: usize = 1_024;
-        let mut state = self.lock();
-        let now = now.saturating_add(state.clock);
-        let mut commit = Commit::default();
+    /// Removes the objects up to a position that can leave. Of those that could not leave in their turn one call removes only some, so that
+    /// the world is never locked for long.
+    pub(super) fn evict(&self, until: u64, now: OffsetDateTime, eviction: &mut Eviction) {
+        let mut evicted = Vec::new();
+        let mut locked = self.lock();
+        let state = &mut *locked;
+        let (now, first_due) = (now.saturating_add(state.clock), state.due_queue.first());
         for (name, partitions) in &mut state.tables {
-            for (partition, table) in partitions {
-                let leaving = table.leaving(until, now, MOST).into_iter();
-                commit.changes.extend(leaving.map(|id| Change {
-                    table: name,
-                    partition: Arc::clone(partition),
-                    id,
-                    version: None,
-                    due: None,
-                }));
-            }
+            eviction.visited += partitions.len() as u64;
+            partitions.retain(|partition, table| {
+                let before = table.size();
+                for (_, row) in table.evict(until, now, STEP) {
+                    state.due_queue.set(name, partition, &row.id, None);
+                    evicted.push(row);
+                }
+                state.size -= before - table.size();
+                table.len() > 0
+            });
         }
-        let evicted = commit.changes.len() as u64;
-        if evicted > 0 {
-            self.apply(&mut state, commit);
+        self.account(state, state.size + state.counts.size());
+        if state.due_queue.first() != first_due {
+            self.update_timer(state);
         }
-        evicted
+        // Freeing takes longest, and needs no lock.
+        drop(locked);
+        eviction.visited += 1;
+        eviction.objects += evicted.len() as u64;
     }
 
     /// Notes how many bytes the world takes.

@@ -144,3 +144,79 @@ async fn a_mail_and_a_webhook_that_have_left_are_still_known_as_the_first() {
     )
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_that_lives_a_month_keeps_no_expired_key_from_leaving() {
+    with(
+        |b| b.memory(1 << 20),
+        async |app: &App| {
+            let meter = "display_name=API&event_name=api&default_aggregation[formula]=sum";
+            app.call(Call::stripe("/v1/billing/meters", meter)).await;
+            let customer = app.call(Call::stripe("/v1/customers", "")).await.json();
+            let usage = json!({"event_name": "api", "payload": {"stripe_customer_id": customer["id"], "value": "5"}});
+            let report = async || {
+                let call = stripe("POST", "/v2/billing/meter_events").header("stripe-version", "2026-10-28.endive");
+                let answer = app.call(call.json(&usage).key("month")).await;
+                assert_eq!(answer.status, 200, "{}", answer.text());
+                answer.text()
+            };
+            let first = report().await;
+            let mut conn = app.connect().await;
+            for day in 0..6 {
+                for n in 0..200 {
+                    let (status, body) = charge(&mut conn, &format!("{day}-{n}"), "amount=100").await;
+                    assert_eq!(status, 200, "day {day}: {body}");
+                }
+                next_day(app).await;
+            }
+            assert_eq!(report().await, first);
+        },
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_expired_key_that_is_used_again_lives_again() {
+    with(
+        |b| b.memory(1 << 20),
+        async |app: &App| {
+            let mut conn = app.connect().await;
+            let fill = async |conn: &mut Conn| {
+                for _ in 0..1_500 {
+                    conn.send(&Call::post("/hooks/a").json(&json!({})).bytes()).await;
+                    assert_eq!(conn.answer().await.status, 200);
+                }
+            };
+            charge(&mut conn, "a", "amount=100").await;
+            // The key's turn to leave comes while it lives.
+            fill(&mut conn).await;
+            // Any attempt makes room first, and this one adds nothing. So the key is still there when it is used again.
+            app.call(stripe("GET", "/v1/balance")).await;
+            next_day(app).await;
+            let second = charge(&mut conn, "a", "amount=100").await;
+            fill(&mut conn).await;
+            assert_eq!(charge(&mut conn, "a", "amount=100").await, second);
+            assert_eq!(app.effects("charge"), 2);
+        },
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn long_texts_of_charges_count_against_the_limit() {
+    with(
+        |b| b.memory(1 << 20),
+        async |app: &App| {
+            let mut form = "amount=100&currency=usd&source=tok_visa".to_owned();
+            form.extend((0..40).map(|n| format!("&metadata[{n}]={}", "x".repeat(500))));
+            for _ in 0..100 {
+                assert_eq!(app.call(Call::stripe("/v1/charges", &form)).await.status, 200);
+            }
+            let kept = app.call(stripe("GET", "/v1/charges?limit=100")).await.json();
+            let kept = kept["data"].as_array().unwrap().len();
+            assert!(kept * form.len() < 1 << 19, "{kept} charges of 20 KB");
+            assert_eq!(app.effects("charge"), 100);
+        },
+    )
+    .await;
+}
