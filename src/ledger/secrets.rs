@@ -42,6 +42,30 @@ const KEYS: [(&str, usize); 24] = [
     // AWS, Google, and OpenAI
     ("AKIA", 16), ("ASIA", 16), ("AIza", 30), ("sk-", 20),
 ];
+/// The pairs of bytes at which [`secret_at`] can find something: each possible first byte has a bit, and so have the bytes that may follow it.
+static BEGINNINGS: ([u32; 256], [u32; 256]) = {
+    // Any byte may follow these. Card numbers begin with the digits.
+    let (delimiters, any) = (b":=%<23456", 1);
+    let others = ["eyJ", "-----BEGIN"];
+    let (mut first, mut second) = ([0; 256], [any; 256]);
+    let mut i = 0;
+    while i < delimiters.len() {
+        first[delimiters[i] as usize] = any;
+        i += 1;
+    }
+    i = 0;
+    while i < KEYS.len() + others.len() {
+        let prefix = if i < KEYS.len() {
+            KEYS[i].0
+        } else {
+            others[i - KEYS.len()]
+        };
+        first[prefix.as_bytes()[0] as usize] |= 2 << i;
+        second[prefix.as_bytes()[1] as usize] |= 2 << i;
+        i += 1;
+    }
+    (first, second)
+};
 /// The beginning of every mark.
 const MARK: &str = "[secret:";
 
@@ -101,7 +125,8 @@ pub fn clean(text: &str) -> Cow<'_, str> {
     let mut out: Option<String> = None;
     let mut copied = 0;
     let mut at = 0;
-    while at < bytes.len() {
+    while let Some(skipped) = bytes[at..].array_windows().position(may_begin_secret) {
+        at += skipped;
         match secret_at(bytes, at, is_form) {
             Some((start, end)) => {
                 let out = out.get_or_insert_with(|| String::with_capacity(text.len()));
@@ -141,18 +166,15 @@ pub fn clean_bytes(bytes: &[u8]) -> Cow<'_, [u8]> {
     }
 }
 
+/// Returns whether two bytes are worth a closer look. Few are.
+fn may_begin_secret([first, second]: &[u8; 2]) -> bool {
+    BEGINNINGS.0[usize::from(*first)] & BEGINNINGS.1[usize::from(*second)] != 0
+}
+
 /// Finds a secret that starts at `at`, or after the delimiter at `at`. Returns its range, whose ends are always character boundaries.
 fn secret_at(bytes: &[u8], at: usize, is_form: bool) -> Option<(usize, usize)> {
-    // The second byte decides for most letters, which saves the look at what stands before them.
-    let next = bytes.get(at + 1).copied().unwrap_or_default();
     match bytes[at] {
-        b's' | b'r' if next == b'k' => key_at(bytes, at),
-        b'w' if next == b'h' => key_at(bytes, at),
-        b'g' if matches!(next, b'h' | b'i' | b'l') => key_at(bytes, at),
-        b'x' if matches!(next, b'o' | b'a') => key_at(bytes, at),
-        b'A' if matches!(next, b'K' | b'S' | b'I') => key_at(bytes, at),
-        b'e' if next == b'k' => key_at(bytes, at),
-        b'e' if next == b'y' => web_token_at(bytes, at),
+        b'e' if bytes[at..].starts_with(b"ey") => web_token_at(bytes, at),
         b'0'..=b'9' => card::find(bytes, at),
         b':' => url::password(bytes, at)
             .or_else(|| bot_token_at(bytes, at))
@@ -162,7 +184,7 @@ fn secret_at(bytes: &[u8], at: usize, is_form: bool) -> Option<(usize, usize)> {
         b'%' => url::password(bytes, at).or_else(|| card::find(bytes, at)),
         b'-' => private_key_at(bytes, at),
         b'<' => markup::element(bytes, at),
-        _ => None,
+        _ => key_at(bytes, at),
     }
 }
 

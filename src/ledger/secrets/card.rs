@@ -2,6 +2,8 @@
 
 use super::{begins_word, starts_with_ignore_case};
 
+/// The minimum number of digits in a card number.
+const SHORTEST: usize = 13;
 /// The maximum number of digits in a card number.
 const LONGEST: usize = 19;
 
@@ -9,7 +11,7 @@ const LONGEST: usize = 19;
 pub(super) fn find(bytes: &[u8], at: usize) -> Option<(usize, usize)> {
     // `ch_4242…` is an id, and `0.4242…` is a fraction.
     let follows_id_or_fraction = at > 0 && matches!(bytes[at - 1], b'_' | b'.');
-    if follows_id_or_fraction || !begins_word(bytes, at) {
+    if bytes.len() - at < SHORTEST || follows_id_or_fraction || !begins_word(bytes, at) {
         return None;
     }
     let mut digits = [0u8; LONGEST];
@@ -111,7 +113,7 @@ impl Groups {
 /// Returns whether the digits are a card number: by their count, by the first digits, which name the network, and by the Luhn check.
 fn is_card(digits: &[u8]) -> bool {
     let of_a_network = match (digits.len(), digits) {
-        (13, [4, ..]) | (14 | 15, [3, ..]) => true,
+        (SHORTEST, [4, ..]) | (14 | 15, [3, ..]) => true,
         // 20… is excluded, since times begin with the year.
         (16, [2, 2..=7, ..]) => true,
         (16..=LONGEST, [3..=6, ..]) => true,
