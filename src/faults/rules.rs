@@ -263,6 +263,9 @@ impl Rules {
     /// ascending order. Pass the number that was reached as [`MatchFacts::content_bytes`].
     #[must_use]
     pub fn thresholds(&self, step: FaultStep) -> Vec<u64> {
+        if self.are_unused(&[]) {
+            return Vec::new();
+        }
         let set = self.lock();
         let mut thresholds: Vec<u64> = set
             .rules

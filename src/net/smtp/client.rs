@@ -63,7 +63,8 @@ impl SmtpClient {
         refusal_reply: impl Fn(&InjectedRefusal) -> Reply + Send + Sync + 'static,
     ) -> Self {
         Self {
-            stop: context.pipeline.stop.clone(),
+            // A token of its own: every read locks it, and the suite's is shared by all threads.
+            stop: context.pipeline.stop.child_token(),
             context,
             info,
             peer,

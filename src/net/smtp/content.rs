@@ -1,5 +1,11 @@
 //! Receiving the content of a mail: after DATA up to the final dot, or in BDAT chunks.
 
+use std::sync::LazyLock;
+
+use memchr::memmem::Finder;
+
+static DOT_LINE: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("\r\n."));
+
 /// A receiver of content. Received bytes are never removed again, so the size only grows. A dot at the beginning of a line is removed,
 /// whether or not the client has added it as dot-stuffing (RFC 5321, section 4.5.2).
 #[derive(Debug)]
@@ -48,19 +54,15 @@ impl ContentReceiver {
 }
 
 fn unstuff(at: &mut LinePosition, input: &mut &[u8], content: &mut Vec<u8>) -> bool {
-    while let [byte, rest @ ..] = *input {
+    content.reserve(input.len());
+    while !input.is_empty() {
         if *at == LinePosition::Middle {
-            let text = input.iter().position(|b| *b == b'\r').unwrap_or(input.len());
-            content.extend_from_slice(&input[..text]);
-            *input = &input[text..];
-            if let [_, rest @ ..] = *input {
-                content.push(b'\r');
-                *input = rest;
-                *at = LinePosition::Cr;
-            }
-            continue;
+            // Nothing changes before the next line that begins with a dot. The last two bytes may be the CRLF before such a line.
+            let plain = DOT_LINE.find(input).unwrap_or(input.len().saturating_sub(2));
+            content.extend_from_slice(&input[..plain]);
+            *input = &input[plain..];
         }
-        *input = rest;
+        let Some(byte) = input.split_off_first() else { break };
         match (*at, byte) {
             (LinePosition::DotCr, b'\n') => return true,
             (LinePosition::Begin, b'.') => {

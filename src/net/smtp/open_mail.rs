@@ -10,7 +10,7 @@ use super::steps::MailRefusal;
 use super::transaction::MailTransaction;
 use crate::attempt::{
     BudgetShare, CompleteRequest, Envelope, Mail, Pipeline, RequestFacts as _, Responder, ResponseAction,
-    TrackedResponse,
+    RunningAttempt, TrackedResponse,
 };
 use crate::faults::{FaultStep, LossKind, RequestRule, RuleProblem, parse_mail_header, parse_recipient};
 use crate::ledger::{Arrival, Outcome, secrets};
@@ -181,7 +181,7 @@ impl SmtpClient {
         }
     }
 
-    /// Runs a complete mail through the pipeline in its own task, and waits for the reply.
+    /// Runs a complete mail through the pipeline and waits for the reply. If the connection ends first, the mail goes on without it.
     pub(crate) async fn run_pipeline<F: Future<Output = ()> + Send + 'static>(
         &mut self,
         request: Mail,
@@ -196,7 +196,7 @@ impl SmtpClient {
         let (responder, action) = Responder::new(gone.clone());
         let paused = responder.paused().clone();
         let pipeline = self.context.pipeline.clone();
-        self.context.pipeline.tasks.spawn(async move {
+        let attempt = async move {
             let complete_request = CompleteRequest {
                 request: request.hash_if_large().await,
                 operation,
@@ -204,7 +204,8 @@ impl SmtpClient {
             };
             run(pipeline, complete_request, open_mail.handle, responder).await;
             drop(open_mail.share);
-        });
+        };
+        let attempt = RunningAttempt::new(attempt, &self.context.pipeline.tasks);
         if let Err(ending) = flushed {
             gone.cancel();
             return Err(ending);
@@ -219,7 +220,7 @@ impl SmtpClient {
         let action = tokio::select! {
             biased;
             () = left_waiting => return Err(Ending::Gone),
-            action = action => action,
+            action = async { attempt.await; action.await } => action,
         };
         match action {
             Ok(ResponseAction::Answer(outgoing)) => Ok(outgoing),

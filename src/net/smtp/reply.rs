@@ -18,22 +18,24 @@ impl SmtpReply {
     pub(crate) fn new(code: u16, text: impl Into<String>) -> Self {
         Self {
             code,
-            lines: vec![printable(&text.into())],
+            lines: vec![printable(text.into())],
         }
     }
 
     /// Builds a reply of several lines.
     pub(crate) fn lines(code: u16, lines: &[String]) -> Self {
-        let lines = lines.iter().map(|line| printable(line)).collect();
+        let lines = lines.iter().cloned().map(printable).collect();
         Self { code, lines }
     }
 
     /// Builds the SMTP reply for a provider's reply, whose content is the text.
     pub(crate) fn of(reply: &Reply) -> Self {
         let content = reply.content.bytes();
-        let text = String::from_utf8_lossy(&content).into_owned();
-        let lines: Vec<String> = text.lines().map(ToOwned::to_owned).collect();
-        Self::lines(reply.status, &lines)
+        let text = String::from_utf8_lossy(&content);
+        Self {
+            code: reply.status,
+            lines: text.lines().map(ToOwned::to_owned).map(printable).collect(),
+        }
     }
 
     /// Builds the reply that the ledger records.
@@ -54,21 +56,20 @@ impl SmtpReply {
 
     /// Returns the bytes to send.
     pub(crate) fn bytes(&self) -> Vec<u8> {
-        let mut bytes = Vec::new();
-        let last = self.lines.len().saturating_sub(1);
-        for (i, line) in self.lines.iter().enumerate() {
-            let separator = if i == last { ' ' } else { '-' };
-            bytes.extend_from_slice(format!("{}{separator}{line}\r\n", self.code).as_bytes());
-        }
-        if self.lines.is_empty() {
-            bytes.extend_from_slice(format!("{}\r\n", self.code).as_bytes());
-        }
-        bytes
+        let code = self.code.to_string();
+        let Some((last, others)) = self.lines.split_last() else {
+            return [&code, "\r\n"].concat().into_bytes();
+        };
+        let others: String = others.iter().flat_map(|line| [&code, "-", line, "\r\n"]).collect();
+        [&others, &code, " ", last, "\r\n"].concat().into_bytes()
     }
 }
 
 /// Removes control characters, which could break the line in two, and shortens the line to what every client can read.
-fn printable(line: &str) -> String {
+fn printable(line: String) -> String {
+    if line.len() <= LONGEST && line.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+        return line;
+    }
     line.chars().filter(|c| !c.is_control()).take(LONGEST).collect()
 }
 
