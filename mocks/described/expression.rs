@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use minijinja::Value;
 use serde::Deserialize;
 
-use super::template::{check_names, explain, is_unknown, shared};
+use super::template::{IS_CHECKING, check_names, explain, is_unknown, shared};
 
 /// A valid expression.
 #[derive(Clone, Debug, Deserialize)]
@@ -21,13 +21,15 @@ impl TryFrom<String> for Expression {
 
     /// Compiles an expression, and evaluates it once, so that an unknown function is found now.
     fn try_from(source: String) -> Result<Self, String> {
-        let wrong = |error: &minijinja::Error| format!("`{source}` is no expression: {}", explain(error));
-        let compiled = shared().compile_expression(&source);
-        let compiled = compiled.map_err(|error| wrong(&error))?;
-        match compiled.eval(Value::UNDEFINED) {
-            Err(error) if is_unknown(&error) => return Err(wrong(&error)),
-            // Other errors can be due to the request, which is empty here.
-            _ => check_names(compiled.undeclared_variables(false))?,
+        if IS_CHECKING.get() {
+            let wrong = |error: &minijinja::Error| format!("`{source}` is no expression: {}", explain(error));
+            let compiled = shared().compile_expression(&source);
+            let compiled = compiled.map_err(|error| wrong(&error))?;
+            match compiled.eval(Value::UNDEFINED) {
+                Err(error) if is_unknown(&error) => return Err(wrong(&error)),
+                // Other errors can be due to the request, which is empty here.
+                _ => check_names(compiled.undeclared_variables(false))?,
+            }
         }
         Ok(Self {
             source,

@@ -72,7 +72,8 @@ pub fn is_look_up(body: &serde_json::Value) -> bool {
 pub fn built_in() -> &'static [Arc<Description>] {
     static ALL: LazyLock<Vec<Arc<Description>>> = LazyLock::new(|| {
         let read = |text| Arc::new(Description::parse(text).expect("a file of ours is valid"));
-        FILES.into_iter().map(read).collect()
+        // A test checks their templates.
+        template::unchecked(|| FILES.into_iter().map(read).collect())
     });
     &ALL
 }
@@ -322,4 +323,14 @@ fn boundary(content_type: &str) -> Option<&str> {
     let (_, value) = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("boundary"))?;
     let value = value.trim().trim_matches('"');
     (is_multipart && !value.is_empty()).then_some(value)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_built_in_files_pass_the_checks_of_a_users_file() {
+        for text in super::FILES {
+            super::Description::parse(text).unwrap();
+        }
+    }
 }

@@ -1,5 +1,6 @@
 //! Templates of answers. They are written in the language of Jinja, and what they insert becomes JSON.
 
+use std::cell::Cell;
 use std::collections::HashSet;
 use std::sync::{LazyLock, OnceLock};
 
@@ -17,6 +18,19 @@ const NAMES: [&str; 15] = [
     "field",
 ];
 
+thread_local! {
+    /// Whether templates and expressions are checked when they are read. Serde hands no argument to them.
+    pub(super) static IS_CHECKING: Cell<bool> = const { Cell::new(true) };
+}
+
+/// Reads files without checking their templates and expressions, which would take half of the suite's start.
+pub(super) fn unchecked<R>(read: impl FnOnce() -> R) -> R {
+    IS_CHECKING.set(false);
+    let result = read();
+    IS_CHECKING.set(true);
+    result
+}
+
 /// A valid template.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(try_from = "String")]
@@ -31,12 +45,14 @@ impl TryFrom<String> for Template {
 
     /// Compiles a template, and renders it once, so that an unknown function is found now.
     fn try_from(source: String) -> Result<Self, String> {
-        let template = shared().template_from_named_str(JSON, &source);
-        let template = template.map_err(|error| explain(&error))?;
-        match template.render(Value::UNDEFINED) {
-            Err(error) if is_unknown(&error) => return Err(explain(&error)),
-            // Other errors can be due to the request, which is empty here.
-            _ => check_names(template.undeclared_variables(false))?,
+        if IS_CHECKING.get() {
+            let template = shared().template_from_named_str(JSON, &source);
+            let template = template.map_err(|error| explain(&error))?;
+            match template.render(Value::UNDEFINED) {
+                Err(error) if is_unknown(&error) => return Err(explain(&error)),
+                // Other errors can be due to the request, which is empty here.
+                _ => check_names(template.undeclared_variables(false))?,
+            }
         }
         Ok(Self {
             source,
