@@ -54,6 +54,8 @@ fn code_providers(ledger: &Ledger, settings: &MockSettings) -> Vec<Arc<dyn HttpM
 pub struct Mocks {
     /// The HTTP providers.
     pub http: Arc<[Arc<dyn HttpMock>]>,
+    /// The hosts that they play, each with the index of its provider.
+    hosts: Arc<[(HostPattern, usize)]>,
     /// The stand-ins for all other hosts, if they are wanted.
     pub stand_ins: Option<StandIns>,
     /// The mail sink.
@@ -78,7 +80,12 @@ impl Mocks {
             .map(mock_of)
             .chain(code_providers(ledger, settings));
         let http: Vec<_> = http.chain(built_in.map(mock_of)).collect();
+        let hosts = http.iter().enumerate().flat_map(|(index, mock)| {
+            let names = mock.info().hosts.iter();
+            names.map(move |name| (HostPattern::new(name), index))
+        });
         Self {
+            hosts: hosts.collect(),
             http: http.into(),
             stand_ins: settings.stand_in.then(|| StandIns::new(ledger.clone())),
             smtp: Arc::new(smtp::MailSink::new(ledger.clone())),
@@ -122,18 +129,8 @@ impl Mocks {
     #[must_use]
     pub fn by_host(&self, host: &str) -> Option<&Arc<dyn HttpMock>> {
         let host = host.to_ascii_lowercase();
-        let last = host.as_bytes().last();
-        // Most host names end differently, and a look at the last letter is quick.
-        let may_be = |own: &str| {
-            own.as_bytes()
-                .last()
-                .is_some_and(|own| *own == b'*' || Some(own) == last)
-        };
-        let plays = |mock: &&Arc<dyn HttpMock>| {
-            let mut hosts = mock.info().hosts.iter();
-            hosts.any(|own| may_be(own) && is_host(own, &host))
-        };
-        self.http.iter().find(plays)
+        let (_, index) = self.hosts.iter().find(|(pattern, _)| pattern.matches(&host))?;
+        Some(&self.http[*index])
     }
 
     /// Returns the stand-in for a host that no provider plays; none if stand-ins are not wanted or not for this host. Its name differs from
@@ -162,13 +159,29 @@ impl Mocks {
     }
 }
 
-/// Returns whether a host has this name, in which a `*` stands for any part between two dots.
-fn is_host(name: &str, host: &str) -> bool {
-    let Some((begin, end)) = name.split_once('*') else {
-        return name == host;
-    };
-    let middle = host.strip_prefix(begin).and_then(|rest| rest.strip_suffix(end));
-    middle.is_some_and(|middle| !middle.is_empty() && !middle.contains('.'))
+/// The name of a host, in which a `*` stands for any part between two dots.
+#[derive(Debug)]
+enum HostPattern {
+    Exact(&'static str),
+    /// What stands before and after the `*`.
+    Wildcard(&'static str, &'static str),
+}
+
+impl HostPattern {
+    fn new(name: &'static str) -> Self {
+        name.split_once('*')
+            .map_or(Self::Exact(name), |(begin, end)| Self::Wildcard(begin, end))
+    }
+
+    fn matches(&self, host: &str) -> bool {
+        match *self {
+            Self::Exact(name) => name == host,
+            Self::Wildcard(begin, end) => {
+                let middle = host.strip_prefix(begin).and_then(|rest| rest.strip_suffix(end));
+                middle.is_some_and(|middle| !middle.is_empty() && !middle.contains('.'))
+            }
+        }
+    }
 }
 
 fn is_below(path: &str, root: &str) -> bool {

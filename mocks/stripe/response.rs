@@ -62,17 +62,20 @@ pub(crate) fn replayed(record: &Record, request: &HttpRequest, call: &StripeCall
 
 fn add_common_headers(mut reply: Reply, request: &HttpRequest, call: &StripeCall) -> Reply {
     reply.headers.reserve(12);
-    let version = request.header_str("stripe-version").unwrap_or(VERSION);
     let reply = match reply.headers.iter().any(|(name, _)| *name == "content-type") {
         true => reply,
         false => reply.fixed_header("content-type", "application/json"),
     };
-    let mut reply = reply
+    let reply = reply
         .fixed_header("cache-control", "no-cache, no-store")
         .fixed_header("access-control-allow-origin", "*")
         .fixed_header("access-control-expose-headers", EXPOSED)
-        .header("request-id", &*call.request_id)
-        .header("stripe-version", version)
+        .header("request-id", &*call.request_id);
+    let reply = match request.header_str("stripe-version") {
+        Some(version) => reply.header("stripe-version", version),
+        None => reply.fixed_header("stripe-version", VERSION),
+    };
+    let mut reply = reply
         .fixed_header("vary", "Origin")
         .fixed_header("x-stripe-routing-context-priority-tier", "api-testmode");
     if let Some(key) = &call.key {

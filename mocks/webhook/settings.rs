@@ -186,7 +186,8 @@ impl SettingsChange {
 }
 
 fn default_reply(status: u16, id: &str) -> Reply {
-    Reply::new(status, json!({ "id": id }).to_string()).header("content-type", "application/json")
+    // An id has nothing that JSON would escape.
+    Reply::new(status, [r#"{"id":""#, id, r#""}"#].concat()).fixed_header("content-type", "application/json")
 }
 
 fn has_no_body(status: u16) -> bool {

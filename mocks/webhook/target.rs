@@ -36,7 +36,7 @@ impl Object for HookTarget {
     }
 }
 
-/// A delivery. It never changes, and only a reset removes it.
+/// A delivery. It never changes.
 #[derive(Debug)]
 pub struct HookDelivery {
     /// The id.
@@ -100,7 +100,11 @@ impl Head {
 impl RecordedDelivery {
     /// Copies a request, and stores its body within the ledger's budget.
     pub(super) fn new(target: Arc<str>, request: &HttpRequest, ledger: &Ledger) -> Self {
-        let mut headers = String::new();
+        let sizes = request
+            .headers
+            .iter()
+            .map(|(name, value)| name.as_str().len() + value.len() + 3);
+        let mut headers = String::with_capacity(sizes.sum());
         for (name, value) in &request.headers {
             let value = escape_non_utf8(value.as_bytes());
             headers.push_str(name.as_str());
@@ -188,7 +192,7 @@ pub fn all(tx: &mut Tx<'_>) -> Vec<Arc<HookTarget>> {
 
 /// Enters the partition that holds the deliveries of a target, in the order of their arrival.
 pub fn enter(tx: &mut Tx<'_>, name: &str) {
-    tx.enter(&format!("webhook:{name}").into());
+    tx.enter(&["webhook:", name].concat().into());
 }
 
 /// Changes the settings of a target.

@@ -144,7 +144,7 @@ impl AdminContext {
             hang_cap: std::time::Duration::from_secs(1),
         };
         let context = crate::net::ServerContext {
-            pipeline: pipeline.clone(),
+            pipeline: pipeline.clone().into(),
             arriving: crate::attempt::ByteBudget::new(0),
             limits: crate::net::ConnectionLimits::default(),
             authority: crate::net::tls::CertificateAuthority::open(None).expect("a CA in memory"),

@@ -28,7 +28,7 @@ pub trait HttpMock: Send + Sync + 'static {
     /// Runs a complete request through the pipeline.
     fn run(
         self: Arc<Self>,
-        pipeline: &Pipeline,
+        pipeline: &Arc<Pipeline>,
         request: CompleteRequest<HttpRequest>,
         handle: AttemptHandle,
         responder: Responder,
@@ -54,12 +54,12 @@ impl<P: HttpProvider> HttpMock for P {
 
     fn run(
         self: Arc<Self>,
-        pipeline: &Pipeline,
+        pipeline: &Arc<Pipeline>,
         request: CompleteRequest<HttpRequest>,
         handle: AttemptHandle,
         responder: Responder,
     ) -> RunningAttempt {
-        let run = run_mock_pipeline(pipeline.clone(), self, request, handle, responder);
+        let run = run_mock_pipeline(Arc::clone(pipeline), self, request, handle, responder);
         RunningAttempt::new(run, &pipeline.tasks)
     }
 }

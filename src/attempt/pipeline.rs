@@ -52,7 +52,7 @@ pub struct CompleteRequest<R> {
 ///
 /// A client that disconnects ends nothing but a hold before the commit: a [`RunningAttempt`](super::RunningAttempt) goes on without it.
 pub async fn run_mock_pipeline<P: Provider>(
-    pipeline: Pipeline,
+    pipeline: Arc<Pipeline>,
     provider: Arc<P>,
     request: CompleteRequest<P::Request>,
     mut handle: AttemptHandle,
@@ -67,7 +67,7 @@ pub async fn run_mock_pipeline<P: Provider>(
 ///
 /// A client that disconnects ends nothing but a hold before the commit: a [`RunningAttempt`](super::RunningAttempt) goes on without it.
 pub async fn run_pipeline<E: AttemptHandler>(
-    pipeline: Pipeline,
+    pipeline: Arc<Pipeline>,
     handler: E,
     handle: AttemptHandle,
     responder: Responder,
@@ -84,7 +84,7 @@ pub async fn run_pipeline<E: AttemptHandler>(
 
 /// An attempt in the pipeline.
 struct AttemptRun<E: AttemptHandler> {
-    pipeline: Pipeline,
+    pipeline: Arc<Pipeline>,
     handler: E,
     handle: AttemptHandle,
     responder: Responder,

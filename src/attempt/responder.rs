@@ -1,4 +1,4 @@
-//! The channel from an attempt, which runs in its own task, to the connection that waits for the answer.
+//! The channel from an attempt to the connection that waits for the answer.
 
 use std::time::Duration;
 

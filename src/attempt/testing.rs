@@ -77,7 +77,7 @@ impl<P: Provider> TestPipeline<P> {
         };
         let (responder, mut action) = Responder::new(CancellationToken::new());
         run_mock_pipeline(
-            self.pipeline.clone(),
+            self.pipeline.clone().into(),
             Arc::clone(&self.provider),
             request,
             handle,

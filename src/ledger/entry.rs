@@ -145,6 +145,8 @@ pub struct Entry {
 pub struct LateFacts {
     /// The key and the request.
     pub request: Option<(Option<Arc<str>>, StoredBody)>,
+    /// The time of the first byte of an upstream's answer.
+    pub first_byte: Option<OffsetDateTime>,
     /// The answer.
     pub answer: Option<RecordedResponse>,
     /// The time at which the first byte of the answer was about to be sent.
@@ -155,7 +157,7 @@ impl LateFacts {
     /// Returns whether there are none.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.request.is_none() && self.answer.is_none() && self.answering.is_none()
+        self.request.is_none() && self.first_byte.is_none() && self.answer.is_none() && self.answering.is_none()
     }
 
     /// Enters the facts.
@@ -163,6 +165,9 @@ impl LateFacts {
         if let Some((key, request)) = self.request {
             entry.key = key;
             entry.request = Some(request);
+        }
+        if let Some(relayed) = &mut entry.relayed {
+            relayed.first_byte = self.first_byte.or(relayed.first_byte);
         }
         entry.answer = self.answer.or_else(|| entry.answer.take());
         entry.answering = self.answering.or(entry.answering);

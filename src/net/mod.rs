@@ -54,7 +54,7 @@ impl Default for ConnectionLimits {
 #[derive(Clone, Debug)]
 pub struct ServerContext {
     /// The pipeline that every attempt runs through.
-    pub pipeline: Pipeline,
+    pub pipeline: Arc<Pipeline>,
     /// The memory budget for bodies that are arriving.
     pub arriving: ByteBudget,
     /// The limits for each client.

@@ -1,12 +1,14 @@
 //! The time at which a client left. For a relayed attempt, it tells whether the upstream or the client ended first.
 
+use std::sync::Arc;
+
 use crate::attempt::{self, AttemptHandler, Pipeline, Responder};
 use crate::ledger::Entry;
 use crate::store::AttemptHandle;
 
 /// Runs an attempt through the pipeline, and notes the time if the client leaves meanwhile.
 pub(super) async fn run_pipeline<E: AttemptHandler>(
-    pipeline: Pipeline,
+    pipeline: Arc<Pipeline>,
     handler: E,
     handle: AttemptHandle,
     responder: Responder,

@@ -247,7 +247,7 @@ impl Builder {
         let initial_state = self.initial_state(&objects)?;
         let stop = CancellationToken::new();
         let context = ServerContext {
-            pipeline: Pipeline {
+            pipeline: Arc::new(Pipeline {
                 store: Store::with_initial_state(
                     ledger,
                     initial_state,
@@ -258,7 +258,7 @@ impl Builder {
                 stop,
                 tasks: TaskTracker::new(),
                 hang_cap: self.hang_cap,
-            },
+            }),
             arriving: ByteBudget::new(self.arriving),
             limits: self.limits,
             authority: CertificateAuthority::open(self.ca.as_deref())?,
@@ -316,7 +316,7 @@ impl Builder {
         }
         let addresses = Addresses::of(&listeners);
         let admin = AdminContext {
-            pipeline: context.pipeline.clone(),
+            pipeline: Pipeline::clone(&context.pipeline),
             mocks: mocks.clone(),
             relays,
             objects,

@@ -3,7 +3,7 @@
 use http::header::{self, HeaderMap, HeaderName};
 
 /// The hop-by-hop fields, which are removed whether or not `Connection` names them (RFC 9110, section 7.6.1).
-const HOP_BY_HOP: [HeaderName; 8] = [
+static HOP_BY_HOP: [HeaderName; 8] = [
     header::CONNECTION,
     HeaderName::from_static("keep-alive"),
     HeaderName::from_static("proxy-connection"),
@@ -18,10 +18,10 @@ const SUITE_PREFIX: &str = "x-ackdrop-";
 
 /// Removes the hop-by-hop fields.
 pub(crate) fn strip(headers: &mut HeaderMap) {
-    let named: Vec<HeaderName> = tokens(headers, &header::CONNECTION)
-        .filter_map(|token| token.parse().ok())
-        .collect();
-    for name in named.iter().chain(&HOP_BY_HOP) {
+    let named = tokens(headers, &header::CONNECTION).filter_map(|token| token.parse().ok());
+    let usual = headers.keys().filter(|name| HOP_BY_HOP.contains(name)).cloned();
+    let names: Vec<HeaderName> = named.chain(usual).collect();
+    for name in names {
         headers.remove(name);
     }
 }

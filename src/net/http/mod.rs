@@ -231,6 +231,8 @@ pub(crate) async fn serve<F>(
 ) where
     F: Future<Output = ResponseResult> + Send,
 {
+    // A token of its own: every poll locks it, and the listener's is shared by all threads.
+    let stop = &stop.child_token();
     let socket = stream.socket();
     let connection = Arc::new(HttpConnection::new(peer, &stream, &socket));
     let driver = ConnectionDriver {

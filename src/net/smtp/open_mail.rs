@@ -2,6 +2,8 @@
 
 use std::future::Future;
 
+use std::sync::Arc;
+
 use tokio_util::sync::CancellationToken;
 
 use super::client::SmtpClient;
@@ -186,7 +188,7 @@ impl SmtpClient {
         &mut self,
         request: Mail,
         rules: Vec<RequestRule>,
-        run: impl FnOnce(Pipeline, CompleteRequest<Mail>, AttemptHandle, Responder) -> F + Send + 'static,
+        run: impl FnOnce(Arc<Pipeline>, CompleteRequest<Mail>, AttemptHandle, Responder) -> F + Send + 'static,
     ) -> Result<TrackedResponse, Ending> {
         let open_mail = self.open_mail.take().ok_or(Ending::Close)?;
         // The mail is complete, so it is carried out even if earlier replies can no longer be sent.

@@ -11,11 +11,10 @@ use bytes::{Bytes, BytesMut};
 use http_body::{Body, Frame, SizeHint};
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use super::progress::{MAX_RECORDED_BODY, UploadProgress};
 use super::silence::SilenceTimer;
+use crate::attempt::Pipeline;
 use crate::ledger::{Ledger, secrets};
 
 /// An error that ended a response early.
@@ -34,10 +33,7 @@ pub(super) enum DownloadError {
 pub(super) struct ResponseDownload {
     /// None once the body has ended, or its rest was handed to a task.
     download_state: Option<Box<DownloadState>>,
-    /// The time limit for reading the rest.
-    cap: Duration,
-    tasks: TaskTracker,
-    stop: CancellationToken,
+    pipeline: Arc<Pipeline>,
 }
 
 #[derive(Debug)]
@@ -58,9 +54,8 @@ impl ResponseDownload {
         (incoming, until_close): (Incoming, bool),
         upload_progress: Arc<UploadProgress>,
         (ledger, id): (Ledger, u64),
-        (idle, cap): (Duration, Duration),
-        tasks: TaskTracker,
-        stop: CancellationToken,
+        idle: Duration,
+        pipeline: Arc<Pipeline>,
     ) -> Self {
         let mut download = Self {
             download_state: Some(Box::new(DownloadState {
@@ -73,9 +68,7 @@ impl ResponseDownload {
                 id,
                 upload_progress,
             })),
-            cap,
-            tasks,
-            stop,
+            pipeline,
         };
         download.check_for_end();
         download
@@ -122,7 +115,8 @@ impl DownloadState {
     }
 
     /// Reads and discards the rest of the body.
-    async fn drain(mut self, cap: Duration, stop: CancellationToken) {
+    async fn drain(mut self, pipeline: Arc<Pipeline>) {
+        let (cap, stop) = (pipeline.hang_cap, &pipeline.stop);
         let drained = async {
             loop {
                 match std::future::poll_fn(|cx| self.poll_frame(cx)).await {
@@ -203,7 +197,11 @@ impl Drop for ResponseDownload {
             return;
         };
         match tokio::runtime::Handle::try_current() {
-            Ok(_) => drop(self.tasks.spawn(download_state.drain(self.cap, self.stop.clone()))),
+            Ok(_) => drop(
+                self.pipeline
+                    .tasks
+                    .spawn(download_state.drain(Arc::clone(&self.pipeline))),
+            ),
             Err(_) => download_state.end(None),
         }
     }

@@ -75,10 +75,12 @@ impl RequestForwarder {
         };
         loop {
             let connection = tokio::select! {
+                biased;
                 connection = client.connect() => connection.map_err(|error| self.connect_failure(&*error))?,
                 () = stop.cancelled() => return Err(stopped(Outcome::Failed)),
             };
             return tokio::select! {
+                biased;
                 answer = client.send(connection, request) => match answer {
                     Err(SendError::Unsent(unsent)) => {
                         request = *unsent;
@@ -108,14 +110,14 @@ impl RequestForwarder {
         };
         let path = &self.facts.whole.request.path;
         let query = head.uri.query().map_or(String::new(), |query| format!("?{query}"));
-        let uri = Uri::try_from(format!("{}{path}{query}", spec.upstream.path)).map_err(|why| cannot(&why))?;
+        let uri = Uri::try_from([spec.upstream.path.as_str(), path, &query].concat()).map_err(|why| cannot(&why))?;
         let mut headers_to_send = head.headers;
         headers::request(&mut headers_to_send);
         headers_to_send.insert(header::HOST, host);
         if spec.uncompressed {
             headers_to_send.remove(http::header::ACCEPT_ENCODING);
         }
-        let mut request = Request::new(upload.forwarded(&self.http_relay.relay.context));
+        let mut request = Request::new(upload.forwarded(&self.http_relay.relay.context.pipeline));
         *request.method_mut() = head.method;
         *request.uri_mut() = uri;
         *request.headers_mut() = headers_to_send;
@@ -252,7 +254,7 @@ impl RequestForwarder {
         let (mut head, incoming) = upstream_response.into_parts();
         let outcome = self.outcome(head.status, &head.headers);
         let context = &self.http_relay.relay.context;
-        handle.note(|entry| entry.note_relayed(|relayed, now| relayed.first_byte = Some(now)));
+        handle.note_late(|facts| facts.first_byte = Some(time::OffsetDateTime::now_utc()));
         self.upload_progress.answered.cancel();
         let record = (handle.ledger().clone(), handle.id());
         let until_close = headers::ends_with_connection(&head);
@@ -260,9 +262,8 @@ impl RequestForwarder {
             (incoming, until_close),
             Arc::clone(&self.upload_progress),
             record,
-            (self.patience(), context.pipeline.hang_cap),
-            context.pipeline.tasks.clone(),
-            context.pipeline.stop.clone(),
+            self.patience(),
+            Arc::clone(&context.pipeline),
         );
         headers::response(
             &mut head,
@@ -273,7 +274,12 @@ impl RequestForwarder {
         reply.extra = head
             .headers
             .iter()
-            .map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned()))
+            .map(|(name, value)| {
+                (
+                    name.as_str().to_owned(),
+                    String::from_utf8_lossy(value.as_bytes()).into_owned(),
+                )
+            })
             .collect();
         Committed {
             reply,

@@ -1,4 +1,4 @@
-//! One request: begins an attempt from its head, handles it in a task of its own, and sends the response.
+//! One request: begins an attempt from its head, runs it through the pipeline, and sends the response.
 
 use std::sync::{Arc, OnceLock};
 
@@ -10,9 +10,7 @@ use super::forward::RequestForwarder;
 use super::progress::UploadProgress;
 use super::upload::RequestUpload;
 use super::{HttpRelay, ProxyClient, own_responses};
-use crate::attempt::{
-    AttemptFacts, CompleteRequest, HttpRequest, RequestFacts as _, Responder, RunningAttempt, method_operation,
-};
+use crate::attempt::{AttemptFacts, CompleteRequest, HttpRequest, Responder, RunningAttempt, method_operation};
 use crate::ledger::{Arrival, RelayRecord, escape_non_utf8, secrets};
 use crate::net::ending::Ending;
 use crate::net::http::body::IncompleteBody;
@@ -91,12 +89,15 @@ async fn attempt(
 ) -> ResponseResult {
     let context = &http_relay.relay.context;
     let read = CancellationToken::new();
-    let recorded = handle.ledger().keep(whole.request.recordable().0, bytes::Bytes::new());
+    let recorded_head = bytes::Bytes::from(secrets::clean_head(&head.headers));
+    let recorded = handle.ledger().keep(recorded_head.clone(), bytes::Bytes::new());
+    let name = name(http_relay, &head);
     handle.note(|entry| {
+        entry.key.clone_from(&name);
         entry.request = Some(recorded);
         entry.relayed = Some(Box::new(RelayRecord::default()));
     });
-    let upload_progress = UploadProgress::new(&handle, whole.request.recordable().0);
+    let upload_progress = UploadProgress::new(&handle, recorded_head);
     let mut upload = RequestUpload::new(incoming, &head, Arc::clone(&upload_progress), &read);
     if context.pipeline.rules.need_bodies(http_relay.relay.info.name) {
         match upload.read_ahead(READ_AHEAD_LIMIT).await {
@@ -110,8 +111,6 @@ async fn attempt(
             Err(broken) => return Err(turn_away(connection, handle, broken)),
         }
     }
-    let name = name(http_relay, &head);
-    handle.note(|entry| entry.key.clone_from(&name));
     let asked = AttemptFacts {
         info: http_relay.relay.info,
         content: crate::attempt::hash([head.method.as_str().as_bytes(), head.uri.to_string().as_bytes()]),
@@ -162,7 +161,7 @@ fn arrival(
         provider: http_relay.relay.info.name,
         class: http_relay.relay.info.class,
         operation,
-        line: secrets::clean(&format!("{} {path}", head.method)).into_owned(),
+        line: secrets::clean(&[head.method.as_str(), " ", path].concat()).into_owned(),
         peer: connection.peer,
     }
 }

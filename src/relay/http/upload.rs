@@ -12,10 +12,9 @@ use http_body::{Body, Frame, SizeHint};
 use http_body_util::BodyExt as _;
 use tokio::runtime::Handle;
 use tokio_util::sync::{CancellationToken, DropGuard};
-use tokio_util::task::TaskTracker;
 
 use super::progress::UploadProgress;
-use crate::net::ServerContext;
+use crate::attempt::Pipeline;
 use crate::net::http::RequestBody;
 use crate::net::http::body::IncompleteBody;
 
@@ -49,11 +48,7 @@ pub(super) struct RequestUpload {
 
 /// A reader that discards the rest of a body, within a time limit.
 #[derive(Debug)]
-struct BodyDiscarder {
-    tasks: TaskTracker,
-    stop: CancellationToken,
-    cap: Duration,
-}
+struct BodyDiscarder(Arc<Pipeline>);
 
 /// A future that waits until the upstream asks for the body, for a client that sent `Expect: 100-continue`. It returns false if the body is
 /// not wanted.
@@ -87,12 +82,8 @@ impl RequestUpload {
 
     /// Prepares the body for sending. From now on the client can send all of it, even if the upstream stops reading: many clients read no
     /// response before they have sent everything.
-    pub(super) fn forwarded(mut self, context: &ServerContext) -> Self {
-        self.rest = Some(BodyDiscarder {
-            tasks: context.pipeline.tasks.clone(),
-            stop: context.pipeline.stop.clone(),
-            cap: context.pipeline.hang_cap,
-        });
+    pub(super) fn forwarded(mut self, pipeline: &Arc<Pipeline>) -> Self {
+        self.rest = Some(BodyDiscarder(Arc::clone(pipeline)));
         self
     }
 
@@ -238,7 +229,8 @@ impl Drop for RequestUpload {
         // A client that still waits for 100 Continue sends no body.
         let rest = self.rest.take().filter(|_| self.continue_signal.is_none());
         if let (Some(rest), Some(incoming), Ok(_)) = (rest, self.incoming.take(), Handle::try_current()) {
-            rest.tasks
+            rest.0
+                .tasks
                 .clone()
                 .spawn(rest.read(incoming, Arc::clone(&self.upload_progress)));
         }
@@ -264,8 +256,8 @@ impl BodyDiscarder {
             upload_progress.complete_hash();
         };
         tokio::select! {
-            () = self.stop.cancelled() => {}
-            () = tokio::time::sleep(self.cap) => {}
+            () = self.0.stop.cancelled() => {}
+            () = tokio::time::sleep(self.0.hang_cap) => {}
             () = read => {}
         }
     }

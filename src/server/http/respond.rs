@@ -154,11 +154,8 @@ async fn attempt(
     };
     let info = provider.info();
     let operation = provider.route(&head.method, &route.path);
-    let line = format!(
-        "{} {}",
-        head.method,
-        head.uri.path_and_query().map_or("/", |p| p.as_str())
-    );
+    let target = head.uri.path_and_query().map_or("/", |target| target.as_str());
+    let line = [head.method.as_str(), " ", target].concat();
     let arrival = Arrival {
         provider: info.name,
         class: info.class,
@@ -202,7 +199,7 @@ async fn attempt(
 fn base_url(connection: &HttpConnection, head: &request::Parts, route: &Route) -> String {
     let host = head.headers.get(http::header::HOST).and_then(|host| host.to_str().ok());
     let scheme = if connection.secure { "https" } else { "http" };
-    format!("{scheme}://{}{}", host.unwrap_or("localhost"), route.base_path)
+    [scheme, "://", host.unwrap_or("localhost"), &route.base_path].concat()
 }
 
 /// Answers a request whose body could not be read completely. The provider never saw it, so it has no effect.
