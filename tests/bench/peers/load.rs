@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-/// The number of connections.
-pub(crate) const CONNECTIONS: u64 = 32;
+const HTTP_CONNECTIONS: u64 = 32;
+const SMTP_SESSIONS: u64 = 50;
 
 /// What the clients send.
 #[derive(Clone, Copy)]
@@ -41,7 +41,11 @@ pub(crate) struct Answered {
 pub(crate) async fn send(load: Load, to: SocketAddr, until: Until) -> io::Result<Answered> {
     static NUMBER: AtomicU64 = AtomicU64::new(0);
     let (begun, started) = (Instant::now(), Arc::new(AtomicU64::new(0)));
-    let clients: Vec<_> = (0..CONNECTIONS)
+    let connections = match load {
+        Load::Http(_) => HTTP_CONNECTIONS,
+        Load::Mail => SMTP_SESSIONS,
+    };
+    let clients: Vec<_> = (0..connections)
         .map(|_| {
             let started = Arc::clone(&started);
             let goes_on = move || match until {
@@ -49,7 +53,11 @@ pub(crate) async fn send(load: Load, to: SocketAddr, until: Until) -> io::Result
                 Until::Answered(count) => started.fetch_add(1, Ordering::Relaxed) < count,
             };
             tokio::spawn(async move {
-                let (mut client, mut times) = (Client::connect(to, load).await?, Vec::new());
+                let (mut client, mut times) = (Client::connect(to).await?, Vec::new());
+                if let Load::Mail = load {
+                    client.reply("220").await?;
+                    client.command("HELO client.test\r\n", "250").await?;
+                }
                 while goes_on() {
                     let sent = Instant::now();
                     let number = NUMBER.fetch_add(1, Ordering::Relaxed);
@@ -76,6 +84,21 @@ pub(crate) async fn send(load: Load, to: SocketAddr, until: Until) -> io::Result
     })
 }
 
+/// Sends one HTTP request, and returns the body of its answer.
+pub(crate) async fn call(to: SocketAddr, request: &str) -> io::Result<String> {
+    let mut client = Client::connect(to).await?;
+    client.http(request).await?;
+    let answer = String::from_utf8_lossy(&client.answer);
+    Ok(answer.split_once("\r\n\r\n").unwrap_or_default().1.to_owned())
+}
+
+/// Returns the median of some figures.
+pub(crate) fn median(figures: impl IntoIterator<Item = f64>) -> f64 {
+    let mut sorted: Vec<f64> = figures.into_iter().collect();
+    sorted.sort_by(f64::total_cmp);
+    sorted.get(sorted.len() / 2).copied().unwrap_or(f64::NAN)
+}
+
 /// One connection.
 struct Client {
     stream: TcpStream,
@@ -83,18 +106,13 @@ struct Client {
 }
 
 impl Client {
-    async fn connect(to: SocketAddr, load: Load) -> io::Result<Self> {
+    async fn connect(to: SocketAddr) -> io::Result<Self> {
         let stream = TcpStream::connect(to).await?;
         stream.set_nodelay(true)?;
-        let mut client = Self {
+        Ok(Self {
             stream,
             answer: Vec::new(),
-        };
-        if let Load::Mail = load {
-            client.reply("220").await?;
-            client.command("HELO client.test\r\n", "250").await?;
-        }
-        Ok(client)
+        })
     }
 
     async fn http(&mut self, request: &str) -> io::Result<()> {
@@ -123,7 +141,10 @@ impl Client {
         self.command("RCPT TO:<b@example.com>\r\n", "250").await?;
         self.command("DATA\r\n", "354").await?;
         let line = format!("{}\r\n", "x".repeat(78));
-        let mail = format!("Subject: {number}\r\n\r\n{}.\r\n", line.repeat(10_000 / line.len()));
+        let mail = format!(
+            "Message-ID: <{number}@client.test>\r\nSubject: {number}\r\n\r\n{}.\r\n",
+            line.repeat(10_000 / line.len())
+        );
         self.command(&mail, "250").await
     }
 
@@ -178,7 +199,8 @@ pub(crate) fn relayed(number: u64) -> String {
     post("/things", "", "application/json", &format!(r#"{{"id": {number}}}"#))
 }
 
-fn post(path: &str, headers: &str, media_type: &str, body: &str) -> String {
+/// Returns a POST request.
+pub(crate) fn post(path: &str, headers: &str, media_type: &str, body: &str) -> String {
     let length = body.len();
     format!(
         "POST {path} HTTP/1.1\r\nhost: localhost\r\n{headers}content-type: {media_type}\r\ncontent-length: {length}\r\n\r\n{body}"

@@ -1,6 +1,7 @@
 //! ackdrop side by side with the servers that people use in its place, and with a bare HTTP server. `README.md` beside this file says how to
 //! repeat it.
 
+#[expect(dead_code, reason = "a fixed number of requests is for the other program")]
 mod load;
 mod server;
 
@@ -11,11 +12,13 @@ use std::net::SocketAddr;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use load::{Load, Until};
+use load::{Load, Until, median};
 use server::Server;
 
 /// How long each server is measured in a round.
 const DURATION: Duration = Duration::from_secs(2);
+/// How long it works before that. A relay needs a second to learn that its upstream keeps connections open.
+const WARM_UP: Duration = Duration::from_millis(1_500);
 const CHARGE: (&str, Load) = ("charge", Load::Http(load::charge));
 const WEBHOOK: (&str, Load) = ("webhook", Load::Http(load::webhook));
 const RELAY: (&str, Load) = ("HTTP relay", Load::Http(load::relayed));
@@ -69,7 +72,7 @@ const PEERS: [Peer; 5] = [
     Peer {
         name: "Mailpit",
         work: MAIL,
-        version: "mailpit version --no-release-check | head -n 1",
+        version: "mailpit version --no-release-check | awk 'NR == 1 {print $2}'",
         command: "mailpit --listen 127.0.0.1:0 --smtp 127.0.0.1:PORT",
     },
     Peer {
@@ -80,16 +83,34 @@ const PEERS: [Peer; 5] = [
     },
 ];
 
+const BARE: &str = "bare axum";
+
+/// How ackdrop's rate should compare: the work, the other server, and the lowest ratio.
+const RATE_GOALS: [(&str, &str, f64); 7] = [
+    (CHARGE.0, BARE, 0.5),
+    (CHARGE.0, "stripe-mock", 8.0),
+    (WEBHOOK.0, BARE, 0.7),
+    (RELAY.0, "Toxiproxy", 1.0),
+    (MAIL.0, "Postfix smtp-sink", 1.0),
+    (MAIL.0, "Mailpit", 4.5),
+    (MAIL.0, "maildev", 11.0),
+];
+/// How its CPU time should compare with the bare server's: the work, and the highest ratio.
+const CPU_GOALS: [(&str, f64); 3] = [(CHARGE.0, 2.5), (WEBHOOK.0, 2.0), (RELAY.0, 3.0)];
+
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    if std::env::var_os(server::BARE).is_some() {
-        return Ok(server::serve_bare().await?);
+    if let Ok(answer) = std::env::var(server::BARE) {
+        return Ok(server::serve_bare(answer).await?);
     }
     let rounds = std::env::args().filter_map(|arg| arg.parse().ok()).next().unwrap_or(3);
-    let bare = Server::that_prints_its_address(
-        "bare axum",
-        Command::new(std::env::current_exe()?).env(server::BARE, "1"),
-    )?;
+    let (program, answer) = (std::env::current_exe()?, body_of_a_charge().await?);
+    let bare_command = || {
+        let mut command = Command::new(&program);
+        command.env(server::BARE, &answer);
+        command
+    };
+    let bare = Server::that_prints_its_address(BARE, &mut bare_command())?;
     let (relay, mail) = (server::free_address()?, server::free_address()?);
     let ackdrop = || {
         let mut command = server::ackdrop();
@@ -98,7 +119,10 @@ async fn main() -> Result<(), Box<dyn Error>> {
         command.arg(format!("--relay=api={relay},http://{}", bare.address));
         command
     };
-    let (start, memory) = start_and_memory(&ackdrop)?;
+    let idle = [
+        ("ackdrop", start_and_memory(&ackdrop)?),
+        (BARE, start_and_memory(&bare_command)?),
+    ];
     let suite = Server::that_prints_its_address("ackdrop", &mut ackdrop())?;
     let peers: Vec<_> = PEERS
         .iter()
@@ -117,6 +141,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
             .iter()
             .map(|(peer, server)| case(peer.work, server, server.address)),
     );
+    // Side by side in time too, because the speed of a machine changes.
+    cases.sort_by_key(|case| case.work.0);
     let mut results: BTreeMap<(&str, &str), Vec<Figures>> = BTreeMap::new();
     for _ in 0..rounds {
         for case in &cases {
@@ -131,33 +157,67 @@ async fn main() -> Result<(), Box<dyn Error>> {
     }
 
     let mut out = std::io::stdout();
-    let median = |work, server, figure: fn(&Figures) -> f64| {
-        let mut sorted: Vec<f64> = results.get(&(work, server)).into_iter().flatten().map(figure).collect();
-        sorted.sort_by(f64::total_cmp);
-        sorted.get(sorted.len() / 2).copied().unwrap_or(f64::NAN)
-    };
+    let of = |work, server, figure: fn(&Figures) -> f64| median(results[&(work, server)].iter().map(figure));
     writeln!(out, "{}\n", machine())?;
     writeln!(
         out,
-        "| work | server | per second | ackdrop's rate beside it | CPU of each | ackdrop's beside it | median time |\n| --- | --- | ---: | ---: | ---: | ---: | ---: |"
+        "| work | server | per second | CPU of each | median time |\n| --- | --- | ---: | ---: | ---: |"
     )?;
     for (work, server) in results.keys().copied() {
         let figures: [fn(&Figures) -> f64; 3] = [|f| f.per_second, |f| f.cpu_micros, |f| f.median_micros];
-        let [rate, cpu, time] = figures.map(|figure| median(work, server, figure));
-        let [own_rate, own_cpu, _] = figures.map(|figure| median(work, suite.name, figure));
-        writeln!(
-            out,
-            "| {work} | {server} | {rate:.0} | {:.2} | {cpu:.0} µs | {:.1} | {time:.0} µs |",
-            own_rate / rate,
-            own_cpu / cpu
-        )?;
+        let [rate, cpu, time] = figures.map(|figure| of(work, server, figure));
+        writeln!(out, "| {work} | {server} | {rate:.0} | {cpu:.0} µs | {time:.0} µs |")?;
     }
     writeln!(
         out,
-        "\nackdrop starts in {start:.1} ms, and takes {memory:.1} MiB when idle."
+        "\n| ackdrop's | measured | goal | reached |\n| --- | ---: | ---: | --- |"
     )?;
+    let mut row = |what: &str, figure: f64, sign: char, goal: f64| {
+        let is_reached = if sign == '≥' { figure >= goal } else { figure <= goal };
+        let verdict = if is_reached { "yes" } else { "**no**" };
+        writeln!(out, "| {what} | {figure:.2} | {sign} {goal} | {verdict} |")
+    };
+    let ratio = |work, other, figure| of(work, suite.name, figure) / of(work, other, figure);
+    for (work, other, goal) in RATE_GOALS {
+        if results.contains_key(&(work, other)) {
+            row(
+                &format!("rate beside {other}: {work}"),
+                ratio(work, other, |f| f.per_second),
+                '≥',
+                goal,
+            )?;
+        }
+    }
+    if results.contains_key(&(RELAY.0, "Toxiproxy")) {
+        let [own, other, direct] =
+            [suite.name, "Toxiproxy", BARE].map(|server| of(RELAY.0, server, |f| f.median_micros));
+        row(
+            "added median time beside Toxiproxy",
+            (own - direct) / (other - direct),
+            '≤',
+            1.0,
+        )?;
+    }
+    for (work, goal) in CPU_GOALS {
+        row(
+            &format!("CPU beside {BARE}: {work}"),
+            ratio(work, BARE, |f| f.cpu_micros),
+            '≤',
+            goal,
+        )?;
+    }
+    let [(_, [start, memory, _]), _] = idle;
+    row("start in ms", start, '≤', 5.0)?;
+    row("idle memory in MiB", memory, '≤', 8.0)?;
+    writeln!(out)?;
+    for (name, [start, memory, data]) in idle {
+        writeln!(
+            out,
+            "- {name} starts in {start:.1} ms. Idle it takes {memory:.1} MiB: {data:.1} of data, the rest is code."
+        )?;
+    }
     for (peer, _) in &peers {
-        writeln!(out, "{} is version {}.", peer.name, said(peer.version))?;
+        writeln!(out, "- {} is version {}.", peer.name, said(peer.version))?;
     }
     Ok(())
 }
@@ -181,6 +241,14 @@ impl Peer {
     }
 }
 
+/// Returns ackdrop's answer to a charge, which the bare server sends too.
+async fn body_of_a_charge() -> Result<String, Box<dyn Error>> {
+    let mut command = server::ackdrop();
+    command.args(["--http=127.0.0.1:0", "--https=off", "--smtp=off", "--smtps=off"]);
+    let suite = Server::that_prints_its_address("ackdrop", &mut command)?;
+    Ok(load::call(suite.address, &load::charge(0)).await?)
+}
+
 /// Returns what a shell command prints.
 fn said(command: &str) -> String {
     let output = Command::new("sh").args(["-c", command]).output();
@@ -200,25 +268,23 @@ fn machine() -> String {
     )
 }
 
-/// Returns how long a start takes, in ms, and the idle memory after it, in MiB; medians of nine.
+/// Returns how long a start takes, in ms, the idle memory after it and the data in that, in MiB; medians of nine.
 #[expect(clippy::disallowed_methods, reason = "idle memory is that after a while")]
-fn start_and_memory(command: &dyn Fn() -> Command) -> Result<(f64, f64), Box<dyn Error>> {
-    let (mut starts, mut memories) = (Vec::new(), Vec::new());
+fn start_and_memory(command: &dyn Fn() -> Command) -> Result<[f64; 3], Box<dyn Error>> {
+    let mut starts = Vec::new();
     for _ in 0..9 {
         let begun = Instant::now();
-        let server = Server::that_prints_its_address("ackdrop", &mut command())?;
-        starts.push(begun.elapsed().as_secs_f64() * 1e3);
+        let server = Server::that_prints_its_address("a server", &mut command())?;
+        let start = begun.elapsed().as_secs_f64() * 1e3;
         std::thread::sleep(Duration::from_millis(50));
-        memories.push(server.memory()?);
+        starts.push([start, server.memory("VmRSS")?, server.memory("RssAnon")?]);
     }
-    starts.sort_by(f64::total_cmp);
-    memories.sort_by(f64::total_cmp);
-    Ok((starts[4], memories[4]))
+    Ok([0, 1, 2].map(|figure| median(starts.iter().map(|start| start[figure]))))
 }
 
 async fn measure(case: &Case<'_>) -> Result<Figures, Box<dyn Error>> {
     let load = case.work.1;
-    load::send(load, case.to, Until::Answered(2_000)).await?;
+    load::send(load, case.to, Until::Elapsed(WARM_UP)).await?;
     let before = case.server.cpu()?;
     let answered = load::send(load, case.to, Until::Elapsed(DURATION)).await?;
     let cpu = case.server.cpu()? - before;

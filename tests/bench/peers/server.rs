@@ -9,7 +9,7 @@ use axum::response::IntoResponse as _;
 use hyper_util::rt::TokioIo;
 use tower::ServiceExt as _;
 
-/// The variable that makes this program the bare server.
+/// The variable that makes this program the bare server. Its value is the body of every answer.
 pub(crate) const BARE: &str = "ACKDROP_BENCH_BARE";
 
 /// Returns the command that starts the suite. The variable `BENCH_PROGRAM` names another build of it, to compare two.
@@ -65,12 +65,15 @@ impl Server {
         Ok(Duration::from_millis(10 * (ticks(11) + ticks(12))))
     }
 
-    /// Returns the resident memory in MiB.
-    pub(crate) fn memory(&self) -> io::Result<f64> {
+    /// Returns a figure of `/proc/PID/status` in MiB: `VmRSS` is the resident memory, `VmHWM` its peak, `RssAnon` the part that is no file's.
+    pub(crate) fn memory(&self, name: &str) -> io::Result<f64> {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id()))?;
-        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
+        let line = status
+            .lines()
+            .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
         let kib = line.and_then(|text| text.trim().trim_end_matches(" kB").parse::<f64>().ok());
-        kib.map(|kib| kib / 1024.0).ok_or_else(|| io::Error::other("no VmRSS"))
+        kib.map(|kib| kib / 1024.0)
+            .ok_or_else(|| io::Error::other(format!("no {name}")))
     }
 }
 
@@ -87,9 +90,9 @@ pub(crate) fn free_address() -> io::Result<SocketAddr> {
     TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
 }
 
-/// Serves one route with axum and nothing else. Its answer has the size of a charge.
-pub(crate) async fn serve_bare() -> io::Result<()> {
-    let answer = serde_json::json!({"object": "charge", "description": "x".repeat(1_900)}).to_string();
+/// Serves one route with axum and nothing else.
+pub(crate) async fn serve_bare(answer: String) -> io::Result<()> {
+    let answer = bytes::Bytes::from(answer);
     let app = axum::Router::new().fallback(move || {
         let answer = answer.clone();
         async move { ([("content-type", "application/json")], answer).into_response() }
