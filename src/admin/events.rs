@@ -208,7 +208,7 @@ pub(super) async fn stream(
     let last = headers
         .get("last-event-id")
         .and_then(|id| id.to_str().ok()?.parse().ok());
-    let since = params.number("since", last.unwrap_or(*changed.borrow()), u64::MAX)?;
+    let since = params.number("since", last.unwrap_or_else(|| ledger.revision()), u64::MAX)?;
     let stop = admin.pipeline.stop.clone();
     let (held, notices) = admin.pipeline.holds.notices();
     let held = held.into_iter().map(|held| HoldEvent { held, ended: None });

@@ -110,8 +110,10 @@ impl Rules {
         if decision.is_some() {
             set.count_fired(facts.scope);
         }
-        if decision.is_some() || !set.rules.is_empty() {
-            drop(set);
+        let has_changed = decision.is_some() || !set.rules.is_empty();
+        drop(set);
+        // Whoever subscribes later reads later too, and so finds the change.
+        if has_changed && self.changed.receiver_count() > 0 {
             self.changed.send_replace(());
         }
         decision

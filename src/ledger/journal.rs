@@ -197,7 +197,13 @@ impl Ledger {
         self.lock().get(id).cloned()
     }
 
-    /// Subscribes to changes of the journal and the counts. The number grows with each.
+    /// Returns the revision of the last change.
+    #[must_use]
+    pub fn revision(&self) -> u64 {
+        self.lock().revision
+    }
+
+    /// Subscribes to changes of the journal and the counts. The number grows with each change from now on; it is no revision.
     #[must_use]
     pub fn subscribe(&self) -> watch::Receiver<u64> {
         self.0.changed.subscribe()
