@@ -63,6 +63,7 @@ impl Record {
 
 impl Object for Record {
     const TABLE: &'static str = "keys";
+    const KEEPS_INPUT: bool = true;
 
     fn id(&self) -> Arc<str> {
         Arc::clone(&self.value)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::{Map, Value};
 
 use super::error::{GoogleError, GoogleResult};
-use crate::store::{Object, Tx};
+use crate::store::{Object, Tx, json_size};
 
 /// A file or an event.
 #[derive(Clone, Debug)]
@@ -22,6 +22,10 @@ impl Object for Resource {
 
     fn id(&self) -> Arc<str> {
         Arc::clone(&self.path)
+    }
+
+    fn extra_size(&self) -> usize {
+        self.fields.values().map(json_size).sum()
     }
 }
 

@@ -9,7 +9,7 @@ use super::error::{OpenAiError, OpenAiResult};
 use super::model::{Turn, next_turn};
 use super::prompt::Prompt;
 use super::{event_stream, json_reply, tokens};
-use crate::store::{Object, Tx};
+use crate::store::{Object, Retention, Tx, json_size};
 
 /// The most responses that are kept in a scope.
 const MAX_KEPT: usize = 10_000;
@@ -28,6 +28,14 @@ impl Object for StoredResponse {
 
     fn id(&self) -> Arc<str> {
         Arc::clone(&self.id)
+    }
+
+    fn retention(&self) -> Retention {
+        Retention::Finished
+    }
+
+    fn extra_size(&self) -> usize {
+        json_size(&self.shown)
     }
 }
 

@@ -29,6 +29,11 @@ impl Object for Order {
     fn id(&self) -> Arc<str> {
         Arc::clone(&self.id)
     }
+
+    fn extra_size(&self) -> usize {
+        // The reference is in the unique index too, with the id.
+        self.members.len() + 2 * self.reference.len() + 160
+    }
 }
 
 impl Order {

@@ -73,6 +73,16 @@ pub(crate) fn identify(request: &HttpRequest) -> Identification<StripeCall> {
     }
 }
 
+/// Returns about how many bytes the parameters of a request take once an object has them.
+pub(crate) fn input_size(request: &HttpRequest) -> usize {
+    let forms = [request.query.as_bytes(), &request.body];
+    let parameters = forms.into_iter().flat_map(|form| form.split(|byte| *byte == b'&'));
+    parameters
+        .filter(|text| !text.is_empty())
+        .map(|text| text.len() + 48)
+        .sum()
+}
+
 /// Performs the checks that come before the idempotency key.
 fn read(request: &HttpRequest, call: &mut StripeCall) -> StripeResult<()> {
     let matched = routes::find(&request.method, &request.path);

@@ -186,7 +186,7 @@ impl Stripe {
         {
             context.tx.discard();
         }
-        context.tx.set_input_size(request.query.len() + request.body.len());
+        context.tx.set_input_size(call::input_size(request));
         events::trim(context.tx);
         search::note(context.tx, self.search_lag, search::SearchVisibility::Later);
         let (tx, answer) = (&*context.tx, answer?);

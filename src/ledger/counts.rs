@@ -298,10 +298,11 @@ impl ScopeCounts {
         self.operations[index].correlate(&mut self.seen, correlations)
     }
 
-    /// Returns about how many bytes the correlation values take.
+    /// Returns about how many bytes the counts and the correlation values take.
     #[must_use]
     pub fn size(&self) -> u64 {
-        self.seen.size()
+        const OPERATION_SIZE: u64 = 1_536;
+        self.operations.len() as u64 * OPERATION_SIZE + self.seen.size()
     }
 
     /// Returns whether no attempt was counted.

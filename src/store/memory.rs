@@ -41,6 +41,8 @@ pub(super) struct Memory {
     position: AtomicU64,
     /// All objects up to this position have left, unless something needs them. Locked by the attempt that makes room.
     horizon: Mutex<u64>,
+    /// Whether nothing could leave when room was last needed.
+    is_exhausted: AtomicBool,
     evicted: AtomicU64,
     refused: AtomicU64,
     warned: AtomicBool,
@@ -54,6 +56,7 @@ impl Memory {
             used: AtomicU64::new(0),
             position: AtomicU64::new(LAST_INITIAL),
             horizon: Mutex::new(LAST_INITIAL),
+            is_exhausted: AtomicBool::new(false),
             evicted: AtomicU64::new(0),
             refused: AtomicU64::new(0),
             warned: AtomicBool::new(false),
@@ -83,14 +86,18 @@ impl Memory {
     /// Lets the oldest objects leave until there is room. `evict` removes those up to a position from all worlds.
     /// Returns whether there is room now, or another attempt is making some.
     pub(super) fn make_room(&self, mut evict: impl FnMut(u64) -> Eviction) -> bool {
-        let Ok(mut horizon) = self.horizon.try_lock() else {
-            return true;
+        let mut horizon = match self.horizon.try_lock() {
+            Ok(horizon) => horizon,
+            // The other attempt will hardly find room, so this one must not count on it.
+            Err(_) if self.is_exhausted.load(Ordering::Relaxed) => super::lock(&self.horizon),
+            Err(_) => return true,
         };
         while self.is_full() {
             let Eviction { objects, visited } = evict(*horizon);
             if objects == 0 {
                 let end = self.position.load(Ordering::Relaxed);
                 if *horizon == end {
+                    self.is_exhausted.store(true, Ordering::Relaxed);
                     return !self.is_full();
                 }
                 // A step looks at every table. With thousands of scopes it must go further to be worth that.
@@ -101,6 +108,7 @@ impl Memory {
                 );
             }
         }
+        self.is_exhausted.store(false, Ordering::Relaxed);
         true
     }
 

@@ -36,7 +36,7 @@ pub use late::LateCorrelation;
 pub use memory::MemoryUse;
 use memory::{Eviction, Memory};
 pub use scope::{InvalidScope, Scope};
-pub use table::{Object, Retention};
+pub use table::{Object, Retention, json_size};
 use timers::Timers;
 pub(crate) use tx::random_id;
 pub use tx::{Tx, own_partition};

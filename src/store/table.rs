@@ -10,12 +10,17 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 use foldhash::{HashMap, HashMapExt as _};
 use hashbrown::HashTable;
+use serde_json::Value;
 use time::OffsetDateTime;
 
 /// An object in the store, kept as immutable versions. Each type has a table of its own, and no two types may share a table name.
 pub trait Object: Any + Send + Sync {
     /// The table's name. All providers share one world, so it begins with the provider's: `stripe.charges`.
     const TABLE: &'static str;
+
+    /// Whether the object keeps texts of requests that [`extra_size`](Self::extra_size) leaves out. Then the size that the provider gives to
+    /// [`Tx::set_input_size`](super::Tx::set_input_size) counts for them.
+    const KEEPS_INPUT: bool = false;
 
     /// Returns the id, which is unique in the table and partition.
     fn id(&self) -> Arc<str>;
@@ -30,10 +35,25 @@ pub trait Object: Any + Send + Sync {
         Retention::Needed
     }
 
-    /// Returns about how many bytes the object takes besides its own fields.
+    /// Returns about how many bytes the object takes besides its own fields. The same version always returns the same.
     fn extra_size(&self) -> usize {
         0
     }
+}
+
+/// Returns about how many bytes a JSON value takes in memory.
+#[must_use]
+pub fn json_size(value: &Value) -> usize {
+    let content = match value {
+        Value::String(text) => text.capacity(),
+        Value::Array(items) => items.iter().map(json_size).sum(),
+        Value::Object(members) => members
+            .iter()
+            .map(|(name, value)| 96 + name.len() + json_size(value))
+            .sum(),
+        _ => 0,
+    };
+    size_of::<Value>() + content
 }
 
 /// Whether an object stays when memory is short.
@@ -61,12 +81,17 @@ impl Retention {
 /// An object of any type.
 pub(crate) trait AnyObject: Any + Send + Sync {
     fn retention(&self) -> Retention;
+    fn keeps_input(&self) -> bool;
     fn size(&self) -> u64;
 }
 
 impl<T: Object> AnyObject for T {
     fn retention(&self) -> Retention {
         Object::retention(self)
+    }
+
+    fn keeps_input(&self) -> bool {
+        T::KEEPS_INPUT
     }
 
     fn size(&self) -> u64 {
@@ -76,6 +101,8 @@ impl<T: Object> AnyObject for T {
 
 /// About how many bytes a row takes besides its object: the id, and its places in both maps.
 const ROW_SIZE: usize = 192;
+/// About how many bytes a table takes besides its rows.
+const TABLE_SIZE: u64 = 1_024;
 
 /// One version of any object.
 pub(crate) type Version = Arc<dyn AnyObject>;
@@ -87,8 +114,14 @@ pub(super) const LAST_INITIAL: u64 = 1 << 32;
 pub(super) struct Row {
     pub(super) id: Arc<str>,
     version: Version,
-    /// About how many bytes the largest version so far took. A small change of a large object leaves it large.
-    size: u64,
+    /// The largest input so far. A small change of a large object leaves it large.
+    input_size: u64,
+}
+
+impl Row {
+    fn size(&self) -> u64 {
+        self.version.size() + self.input_size
+    }
 }
 
 #[derive(Default)]
@@ -113,25 +146,31 @@ impl Table {
         self.find(id).map(|(_, row)| &row.version)
     }
 
-    /// Stores a version, with about how many bytes of a request it keeps. A new id goes to the end, at this position or a later one; a known
-    /// id keeps its position.
-    pub(super) fn put(&mut self, id: Arc<str>, version: Version, input_size: u64, position: u64) {
-        let (position, old_size) = match self.find(&id) {
-            Some((position, old)) => (position, old.size),
+    /// Stores a version. A new id goes to the end, at this position or a later one; a known id keeps its position. Returns how many bytes
+    /// of input count for the object.
+    pub(super) fn put(&mut self, id: Arc<str>, version: Version, input_size: u64, position: u64) -> u64 {
+        let input_size = if version.keeps_input() { input_size } else { 0 };
+        let (position, input_size) = match self.find(&id) {
+            Some((position, old)) => (position, input_size.max(old.input_size)),
             None => {
                 self.last = position.max(self.last + 1);
                 let hash = self.hasher.hash_one(&*id);
                 self.index.insert_unique(hash, (hash, self.last), |(hash, _)| *hash);
-                (self.last, 0)
+                (self.last, input_size)
             }
         };
         if (LAST_INITIAL + 1..=self.swept).contains(&position) {
             self.waiting
                 .extend(version.retention().end().map(|end| (end, position)));
         }
-        let size = old_size.max(version.size() + input_size);
-        self.size += size - old_size;
-        self.rows.insert(position, Row { id, version, size });
+        let row = Row {
+            id,
+            version,
+            input_size,
+        };
+        self.size += row.size();
+        self.size -= self.rows.insert(position, row).map_or(0, |old| old.size());
+        input_size
     }
 
     pub(super) fn remove(&mut self, id: &str) {
@@ -173,7 +212,11 @@ impl Table {
 
     /// Returns about how many bytes the table takes.
     pub(super) fn size(&self) -> u64 {
-        self.size
+        if self.rows.is_empty() {
+            0
+        } else {
+            TABLE_SIZE + self.size
+        }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -198,7 +241,7 @@ impl Table {
         if let Ok(entry) = self.index.find_entry(hash, |(_, other)| *other == position) {
             entry.remove();
         }
-        self.size -= row.size;
+        self.size -= row.size();
     }
 }
 

@@ -242,3 +242,19 @@ impl std::io::Write for Lines {
         Ok(())
     }
 }
+
+#[test]
+fn attempts_at_the_same_moment_do_not_get_past_a_full_memory() {
+    let memory = Memory::new(10);
+    memory.resize(0, 11);
+    let nothing_leaves = |_| {
+        std::thread::yield_now();
+        Eviction::default()
+    };
+    assert!(!memory.make_room(nothing_leaves));
+    std::thread::scope(|threads| {
+        for _ in 0..4 {
+            threads.spawn(|| assert!((0..200).all(|_| !memory.make_room(nothing_leaves))));
+        }
+    });
+}

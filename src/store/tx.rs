@@ -17,7 +17,7 @@ pub(crate) struct Commit {
     pub(crate) changes: Vec<Change>,
     pub(crate) claims: Vec<Claim>,
     pub(crate) effects: Vec<Effect>,
-    /// About how many bytes of the request each changed object keeps.
+    /// See [`Tx::set_input_size`].
     pub(crate) input_size: u64,
 }
 
@@ -190,8 +190,7 @@ impl<'a> Tx<'a> {
         }
     }
 
-    /// Counts so many bytes more against the memory limit for each object of this transaction. For providers whose objects keep texts of
-    /// the request, and do not report them in [`Object::extra_size`].
+    /// Sets about how many bytes of the request stay in memory with each object that has [`Object::KEEPS_INPUT`].
     pub fn set_input_size(&mut self, bytes: usize) {
         self.commit.input_size = bytes as u64;
     }

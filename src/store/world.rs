@@ -102,6 +102,8 @@ impl WorldState {
 
     /// Applies a commit. New objects go to the end of their tables, at this position or a later one.
     pub(super) fn apply(&mut self, commit: Commit, position: u64) {
+        // The event and the key that follow a changed object keep its whole version, however small the change was.
+        let mut input_size = commit.input_size;
         for change in commit.changes {
             self.due_queue
                 .set(change.table, &change.partition, &change.id, change.due);
@@ -109,7 +111,7 @@ impl WorldState {
             let table = table.entry(change.partition).or_default();
             let before = table.size();
             match change.version {
-                Some(version) => table.put(change.id, version, commit.input_size, position),
+                Some(version) => input_size = input_size.max(table.put(change.id, version, input_size, position)),
                 None => table.remove(&change.id),
             }
             self.size = self.size + table.size() - before;
@@ -194,7 +196,9 @@ impl World {
                 table.len() > 0
             });
         }
-        self.account(state, state.size + state.counts.size());
+        if !evicted.is_empty() {
+            self.account(state, state.size + state.counts.size());
+        }
         if state.due_queue.first() != first_due {
             self.update_timer(state);
         }

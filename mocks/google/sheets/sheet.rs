@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::super::error::{GoogleError, GoogleResult};
 use super::range::{NamedRange, a1, column_name};
+use crate::store::json_size;
 
 /// The highest number of cells in a sheet (Google: in a spreadsheet).
 const MAX_CELLS: usize = 10_000_000;
@@ -82,6 +83,13 @@ impl Sheet {
         }
         self.trim();
         Ok(())
+    }
+
+    /// Returns about how many bytes the cells take. Every change asks for it, so only a sample of the rows is read.
+    pub(super) fn memory_size(&self) -> usize {
+        let step = self.rows.len() / 64 + 1;
+        let sample = self.rows.iter().step_by(step).flat_map(|row| row.iter());
+        step * sample.map(json_size).sum::<usize>()
     }
 
     pub(super) fn row_count(&self) -> usize {

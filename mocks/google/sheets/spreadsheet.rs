@@ -30,6 +30,10 @@ impl Object for Spreadsheet {
     fn id(&self) -> Arc<str> {
         Arc::clone(&self.id)
     }
+
+    fn extra_size(&self) -> usize {
+        self.sheets.iter().map(|sheet| sheet.memory_size()).sum()
+    }
 }
 
 impl Spreadsheet {

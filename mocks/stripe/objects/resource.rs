@@ -82,6 +82,7 @@ macro_rules! stored {
     ($($type:ident: $table:literal, $object:literal, $word:literal;)*) => {$(
         impl Object for $type {
             const TABLE: &'static str = $table;
+            const KEEPS_INPUT: bool = true;
 
             fn id(&self) -> Arc<str> {
                 Arc::clone(&self.id)
