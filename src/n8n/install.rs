@@ -9,8 +9,8 @@ use super::N8nError;
 
 /// The version of n8n that is installed unless another is asked for.
 pub const USUAL_VERSION: &str = "2.41.1";
-/// The version of Node that it gets.
-const NODE: &str = "node@24";
+/// The version of Node that it gets: exactly the one that the tests use.
+const NODE: &str = "node@24.24.0";
 
 /// An installed n8n.
 #[derive(Clone, Debug)]
@@ -91,4 +91,20 @@ async fn install(folder: &Path, version: &str) -> Result<(), N8nError> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_drill_installs_the_n8n_and_the_node_that_the_tests_use() {
+        let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/n8n/package-lock.json");
+        let lock: serde_json::Value = serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap();
+        let version = |name: &str| {
+            lock["packages"][format!("node_modules/{name}")]["version"]
+                .as_str()
+                .unwrap()
+        };
+        assert_eq!(super::USUAL_VERSION, version("n8n"));
+        assert_eq!(super::NODE, format!("node@{}", version("node")));
+    }
 }
