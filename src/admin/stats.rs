@@ -7,7 +7,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use super::query::AdminQuery;
 use super::{AdminContext, AdminError};
@@ -18,16 +18,17 @@ use crate::store::{MemoryUse, Scope};
 /// All counts, of one scope or of all.
 #[derive(Clone, Debug, Serialize)]
 pub struct StatsReport {
-    /// The number of resets plus one.
-    pub generation: u64,
-    /// The time since which it counts, in RFC 3339.
-    pub since: Option<String>,
-    /// The counts by provider.
-    pub providers: BTreeMap<Arc<str>, ProviderCounts>,
     /// The sum of the counts over all providers.
     pub total: Counts,
     /// The number of effects over all providers, by kind.
     pub effects: BTreeMap<Cow<'static, str>, u64>,
+    /// The counts by provider. JSON has those that received something first.
+    #[serde(serialize_with = "used_first")]
+    pub providers: BTreeMap<Arc<str>, ProviderCounts>,
+    /// The number of resets plus one.
+    pub generation: u64,
+    /// The time since which it counts, in RFC 3339.
+    pub since: Option<String>,
     /// The number of active fault rules, and how often they fired.
     pub faults: RuleTotals,
     /// The number of requests that matched no provider.
@@ -55,6 +56,12 @@ pub struct TrimmedEntries {
     pub bodies: u64,
     /// The number of deleted headers and envelopes of mails and deliveries.
     pub headers: u64,
+}
+
+fn used_first<S: Serializer>(providers: &BTreeMap<Arc<str>, ProviderCounts>, serializer: S) -> Result<S::Ok, S::Error> {
+    let mut providers: Vec<_> = providers.iter().collect();
+    providers.sort_by_key(|(_, provider)| provider.counts.received == 0);
+    serializer.collect_map(providers)
 }
 
 /// Returns the counts of one scope, or of all. For an unknown scope they are all zero.

@@ -195,3 +195,20 @@ async fn a_reset_begins_a_generation_at_zero() {
     )
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn totals_effects_and_used_providers_come_first() {
+    with(
+        |b| b,
+        async |app: &App| {
+            app.call(Call::post("/hooks/a")).await;
+            app.call(Call::charge()).await;
+            let stats = app.admin(Call::get("/_stats")).await;
+            let names = |object: &serde_json::Value| object.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
+            assert_eq!(names(&stats)[..3], ["total", "effects", "providers"]);
+            assert_eq!(names(&stats["providers"])[..3], ["stripe", "webhook", "adyen"]);
+            assert_eq!(stats["providers"]["adyen"]["received"], 0);
+        },
+    )
+    .await;
+}
