@@ -150,6 +150,8 @@ async fn nothing_is_sent_while_a_connection_is_missing() {
             let mut conn = app.connect().await;
             let asked = json!({"url": url, "body": event(1), "copies": 4});
             conn.send(&Call::post("/_deliver").json(&asked).bytes()).await;
+            // All four have tried before the first is accepted. Otherwise the queue could have room for each in turn.
+            tokio::time::sleep(Duration::from_millis(200)).await;
             let mut streams = Vec::new();
             for n in 0..4 {
                 streams.push(within("a connection", listener.accept()).await.unwrap().0);
