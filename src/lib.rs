@@ -20,25 +20,31 @@
 //! - [`deliver`]: outgoing requests: allowed addresses, signatures, and the attempts in the ledger.
 //! - [`faults`]: fault rules: parsing, matching, decisions. No I/O, one lock.
 //! - [`idempotency`]: the reservation and the record of a key.
+//! - `fingerprint`: the hashes by which duplicates are found.
+//! - `mime`: headers, parts and charsets of emails and multipart bodies.
 //! - [`store`]: all state, and `transact`, which changes it for an attempt.
 //! - [`ledger`]: outcomes, fates, counts, the journal, the removal of secrets.
 //! - [`client`]: a client for the admin API.
+//! - `compression`: compressed HTTP bodies.
 //! - [`duration`]: durations as users write them.
 
 pub mod admin;
 pub mod attempt;
 pub mod cli;
 pub mod client;
+mod compression;
 pub mod config;
 pub mod deliver;
 pub mod drill;
 pub mod duration;
 pub mod expect;
 pub mod faults;
+mod fingerprint;
 #[doc(hidden)]
 pub mod fuzzing;
 pub mod idempotency;
 pub mod ledger;
+mod mime;
 pub mod n8n;
 pub mod net;
 pub mod page;

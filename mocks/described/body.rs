@@ -31,9 +31,8 @@ pub(super) fn read(request: &HttpRequest) -> Value {
             object(fields.map(|(name, value)| (name.into_owned(), value.into_owned())))
         }
         "multipart/form-data" => {
-            let whole = [b"Content-Type: ", content_type.as_bytes(), b"\r\n\r\n", &request.body].concat();
-            let parts = Parts::of(&whole).map_while(Result::ok);
-            object(parts.filter_map(|part| {
+            let parts = Parts::of_body(content_type, &request.body).into_iter().flatten();
+            object(parts.map_while(Result::ok).filter_map(|part| {
                 // A file is known by its name.
                 let value = part.name.clone();
                 let value = value.unwrap_or_else(|| String::from_utf8_lossy(&part.content()).into_owned());

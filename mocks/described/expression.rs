@@ -6,6 +6,7 @@ use minijinja::Value;
 use serde::Deserialize;
 
 use super::template::{IS_CHECKING, check_names, explain, is_unknown, shared};
+use crate::fingerprint::FieldPath;
 
 /// A valid expression.
 #[derive(Clone, Debug, Deserialize)]
@@ -64,6 +65,16 @@ impl Expression {
         let first = self.source.split(" or ").next().unwrap_or_default().trim();
         let parts = ["body.", "item.", "query.", "path."];
         parts.iter().find_map(|part| first.strip_prefix(part)).unwrap_or(first)
+    }
+
+    /// Lists the fields below `root` that the expression plainly names: `to` and `cc` for `body.to or body.cc`. What it computes, such as
+    /// `body.people[0]`, is not listed.
+    pub(super) fn fields_of(&self, root: &str) -> impl Iterator<Item = FieldPath> {
+        let is_name = |name: &String| !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || c == '_');
+        self.source.split(" or ").filter_map(move |choice| {
+            let names = choice.trim().strip_prefix(root)?.strip_prefix('.')?.split('.');
+            Some(names.map(str::to_owned).collect::<FieldPath>()).filter(|path| path.iter().all(is_name))
+        })
     }
 }
 

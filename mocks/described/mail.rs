@@ -11,6 +11,7 @@ use super::expression::{Expression, is_present};
 use super::word::Word;
 use crate::attempt::Mail;
 use crate::attempt::mail::compose::{MailFields, address};
+use crate::fingerprint::FieldPath;
 
 /// Where a request has the fields of a mail.
 #[derive(Debug, Deserialize)]
@@ -31,6 +32,21 @@ pub(super) struct MailPlaces {
 }
 
 impl MailPlaces {
+    /// Lists the fields below `root` that are not compared as they were sent: the recipients, and the whole email in base64.
+    pub(super) fn omitted_fields(&self, root: &str) -> Vec<FieldPath> {
+        let places = [Some(&self.to), self.cc.as_ref(), self.bcc.as_ref(), self.raw.as_ref()];
+        places
+            .into_iter()
+            .flatten()
+            .flat_map(|place| place.fields_of(root))
+            .collect()
+    }
+
+    /// Returns whether a request brings a whole email.
+    pub(super) fn is_raw(&self, values: &Value) -> bool {
+        self.raw.as_ref().is_some_and(|raw| is_present(&raw.value(values)))
+    }
+
     /// Returns the mail that a request sends.
     pub(super) fn read(&self, values: &Value) -> Mail {
         let people = |place: &Option<Expression>| place.as_ref().map_or_else(Vec::new, |p| addresses(&p.value(values)));

@@ -1,11 +1,12 @@
 //! Providers that follow a description instead of code of their own. See `README.md` beside this file.
 //!
 //! `file` reads a description, with `word`, `template`, `expression`, `answer` and `mail` for its parts. `handle` does what a route says, and
-//! `made` keeps what can be looked up. A host that nobody described (`stand_in`) has the simplest
+//! `made` keeps what can be looked up, and `duplicates` says what repeats. A host that nobody described (`stand_in`) has the simplest
 //! description: every request is answered with `{}`, and every write is counted.
 
 mod answer;
 mod body;
+mod duplicates;
 mod expression;
 mod file;
 mod handle;
@@ -24,11 +25,11 @@ use serde_json::json;
 
 use crate::attempt::mail::inbox::IncomingMail;
 use crate::attempt::{
-    HttpProvider, HttpRequest, Identification, InjectedRefusal, KeyConflict, Operation, OperationKind, Provider,
-    ProviderInfo, hash,
+    HttpProvider, HttpRequest, Identification, InjectedRefusal, KeyConflict, Mail, Operation, OperationKind, Provider,
+    ProviderInfo,
 };
 use crate::idempotency::{Key, Record};
-use crate::ledger::{Correlation, Hash, Ledger, Reply, escape_non_utf8};
+use crate::ledger::{Hash, Ledger, Reply, escape_non_utf8};
 use crate::store::Tx;
 use expression::{Expression, is_present};
 pub use file::Description;
@@ -128,19 +129,17 @@ impl Provider for DescribedProvider {
         let writes = request.operation.kind == OperationKind::Write;
         let settings = self.description.key.as_ref();
         let key = writes.then(|| find_key(request, &body, settings)).flatten();
-        let content = self.hash_content(request);
-        let call = self.read(request, &body);
+        let (call, emails) = self.read(request, &body);
         let look_up = call.look_up;
         if !writes {
             return Identification::plain(call);
         }
-        let by_key = key.as_ref().map(|key| Correlation {
-            by: "idempotency-key",
-            hash: hash([self.key_range(request).as_bytes(), b"idempotency-key", key.as_bytes()]),
-        });
-        let by_content = Correlation {
-            by: "content",
-            hash: content,
+        let content = self.hash_content(request);
+        // Of a batch with more than `MAX_IDS` emails, not all were read.
+        let correlations = if !emails.is_empty() && emails.len() == call.makes {
+            self.email_correlations(request, key.as_deref(), (&call, &body), &emails)
+        } else {
+            self.correlations(request, key.as_deref(), content)
         };
         let settings = settings.filter(|_| look_up.is_none());
         Identification {
@@ -148,7 +147,7 @@ impl Provider for DescribedProvider {
             key: settings
                 .zip(key)
                 .map(|(settings, value)| self.key(request, settings, value, content)),
-            correlations: by_key.into_iter().chain([by_content]).collect(),
+            correlations,
             only_reads: look_up.is_some(),
             ..Identification::plain(call)
         }
@@ -211,8 +210,8 @@ impl HttpProvider for DescribedProvider {
 }
 
 impl DescribedProvider {
-    /// Reads what the description says about a request.
-    fn read(&self, request: &HttpRequest, body: &serde_json::Value) -> DescribedCall {
+    /// Reads what the description says about a request, and the emails that it sends.
+    fn read(&self, request: &HttpRequest, body: &serde_json::Value) -> (DescribedCall, Vec<Mail>) {
         let (index, path) = self.description.find(&request.method, &request.path).unzip();
         let route = index.map(|index| self.description.route(index));
         let values = Value::from_serialize(json!({"body": body, "query": body::query(request), "path": path}));
@@ -239,8 +238,9 @@ impl DescribedProvider {
             size: request.body.len(),
             values,
         };
+        let mut emails = Vec::new();
         let Some(route) = route.filter(|_| call.look_up.is_none()) else {
-            return call;
+            return (call, emails);
         };
         let effect = request.operation.effects.first();
         let mail = self.description.mail.as_ref();
@@ -252,10 +252,13 @@ impl DescribedProvider {
             if call.missing.is_some() {
                 break;
             }
-            let mail = mail.map(|mail| IncomingMail::new(&mail.read(&values), &self.ledger));
-            call.mails.extend(mail);
+            emails.extend(mail.map(|mail| mail.read(&values)));
         }
-        call
+        call.mails = emails
+            .iter()
+            .map(|email| IncomingMail::new(email, &self.ledger))
+            .collect();
+        (call, emails)
     }
 
     /// Returns the name of the range in which the key of this request means one request.
@@ -279,29 +282,6 @@ impl DescribedProvider {
             kept: settings.life.0,
         }
     }
-
-    /// Hashes what the client wants done. A multipart boundary is left out, because clients make a new one for each request.
-    fn hash_content(&self, request: &HttpRequest) -> Hash {
-        let target = [
-            self.info().name.as_bytes(),
-            b"content",
-            request.method.as_str().as_bytes(),
-            request.path.as_bytes(),
-            request.query.as_bytes(),
-        ];
-        let boundary = request.header_str("content-type").and_then(boundary);
-        let Some(boundary) = boundary else {
-            return hash(target.into_iter().chain([&request.body[..]]));
-        };
-        let finder = memchr::memmem::Finder::new(boundary);
-        let mut parts = Vec::new();
-        let mut rest = &request.body[..];
-        while let Some(at) = finder.find(rest) {
-            parts.push(&rest[..at]);
-            rest = &rest[at + boundary.len()..];
-        }
-        hash(target.into_iter().chain(parts).chain([rest]))
-    }
 }
 
 /// Returns the key that the client sent: at the place that the provider's settings name, or else in `Idempotency-Key`.
@@ -313,16 +293,6 @@ fn find_key(request: &HttpRequest, body: &serde_json::Value, settings: Option<&K
     let header = header.map_or("idempotency-key", |header| &header.0);
     let value = request.headers.get(header)?.as_bytes();
     (!value.is_empty()).then(|| escape_non_utf8(value).into())
-}
-
-/// Returns the boundary in a multipart content type.
-fn boundary(content_type: &str) -> Option<&str> {
-    let (media_type, parameters) = content_type.split_once(';')?;
-    let is_multipart = media_type.trim().to_ascii_lowercase().starts_with("multipart/");
-    let mut parameters = parameters.split(';').filter_map(|parameter| parameter.split_once('='));
-    let (_, value) = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("boundary"))?;
-    let value = value.trim().trim_matches('"');
-    (is_multipart && !value.is_empty()).then_some(value)
 }
 
 #[cfg(test)]

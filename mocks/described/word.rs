@@ -29,6 +29,14 @@ pub(super) struct Header(pub(super) String);
 #[serde(try_from = "String")]
 pub(super) struct Pointer(pub(super) String);
 
+impl Pointer {
+    /// Returns the names that lead to the field.
+    pub(super) fn path(&self) -> crate::fingerprint::FieldPath {
+        let names = self.0.split('/').skip(1);
+        names.map(|name| name.replace("~1", "/").replace("~0", "~")).collect()
+    }
+}
+
 /// The status of an answer.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(try_from = "i64")]

@@ -7,7 +7,8 @@ use super::gmail::{self, OutgoingMail};
 use super::routes::{self, Route};
 use super::upload::Upload;
 use super::{drive, sheets};
-use crate::attempt::{HttpRequest, Identification, OperationKind, RequestFacts as _, hash};
+use crate::attempt::{HttpRequest, Identification, OperationKind, RequestFacts as _};
+use crate::fingerprint::hash;
 use crate::ledger::{Correlation, Hash, Ledger, Reply};
 
 /// A parsed request.
@@ -85,18 +86,14 @@ impl GoogleCall {
         }
     }
 
-    /// Hashes what the client wants done. The boundary of an upload is left out, because clients make a new one for each request.
+    /// Hashes what the client wants done. Appended rows are the same wherever in their sheet they land.
     fn hash_content(&self, request: &HttpRequest) -> Hash {
-        if let Some(appended) = sheets::appended(self) {
-            return hash([b"google appended", appended.as_bytes()]);
-        }
-        let metadata = self.body.to_string();
-        let body = match &self.upload {
-            Some(upload) => [metadata.as_bytes(), &upload.content],
-            None => [&request.body[..], b""],
+        let Some(sheet) = sheets::appended_to(self) else {
+            return request.fingerprint("google", &[]);
         };
-        let target = [request.method.as_str(), &request.path, &request.query].map(str::as_bytes);
-        hash([&b"google"[..]].into_iter().chain(target).chain(body))
+        let place = ["range", "majorDimension"].map(|name| vec![name.to_owned()]);
+        let values = request.content().hash_without(&place);
+        hash([b"google appended", sheet.as_bytes(), &values])
     }
 
     /// Returns the first value of a query parameter.

@@ -33,8 +33,8 @@ impl Upload {
             return Ok((Value::Null, upload));
         }
         let malformed = || GoogleError::invalid("Malformed multipart body.");
-        let mime = [b"Content-Type: ", media_type.as_bytes(), b"\r\n\r\n", &request.body].concat();
-        let mut parts = Parts::of(&mime).map_while(Result::ok);
+        let parts = Parts::of_body(media_type, &request.body).ok_or_else(malformed)?;
+        let mut parts = parts.map_while(Result::ok);
         let metadata = parts.next().ok_or_else(malformed)?.content().into_owned();
         let content = parts.next().ok_or_else(malformed)?;
         let upload = Self {

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use crate::attempt::{
     HttpProvider, HttpRequest, Identification, InjectedRefusal, METHOD_OPERATIONS, Operation, OperationKind, Provider,
-    ProviderInfo, SeedProvider, answer_unmodelled, hash, method_operation,
+    ProviderInfo, SeedProvider, answer_unmodelled, method_operation,
 };
 use crate::ledger::{Correlation, Reply};
 use crate::store::Tx;
@@ -95,12 +95,7 @@ impl Provider for OpenAi {
             let message = "We could not parse the JSON body of your request.";
             return Identification::refused(Value::Null, OpenAiError::invalid(message, None).reply());
         }
-        let hash = hash([
-            b"openai",
-            operation.name.as_bytes(),
-            request.path.as_bytes(),
-            &request.body,
-        ]);
+        let hash = request.fingerprint(self.info().name, &[]);
         Identification {
             correlations: vec![Correlation { by: "content", hash }],
             ..Identification::plain(body.unwrap_or_default())

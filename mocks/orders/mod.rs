@@ -1,6 +1,5 @@
 //! The orders provider: an API in which the client's reference is unique, as with a unique constraint in a database.
 
-mod canonical;
 mod key;
 mod order;
 mod problem;

@@ -6,10 +6,11 @@ use http::Method;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde_json::{Map, Value};
 
-use super::canonical::canonical;
 use super::order::inside;
 use super::problem::OrderProblem;
-use crate::attempt::{HttpRequest, hash};
+use crate::attempt::HttpRequest;
+use crate::fingerprint::hash;
+use crate::fingerprint::json::{self, Numbers};
 use crate::ledger::Hash;
 
 /// All characters but the unreserved ones (RFC 3986, section 2.3).
@@ -69,7 +70,6 @@ pub(super) fn draft(request: &HttpRequest) -> Result<NewOrder, OrderProblem> {
         );
         OrderProblem::new(400, "body-malformed", "The body is malformed", detail)
     })?;
-    let canonical = canonical(&body);
     let Value::Object(mut members) = body else {
         let detail = "The body is JSON, but no object. Send an object like {\"reference\": \"order-17\"}.";
         return Err(OrderProblem::new(
@@ -90,7 +90,8 @@ pub(super) fn draft(request: &HttpRequest) -> Result<NewOrder, OrderProblem> {
             detail,
         ));
     }
-    let parts = [request.method.as_str().as_bytes(), request.path.as_bytes(), &canonical];
+    let body = json::hash(&request.body, Numbers::ByValueAndType, &[]).unwrap_or_else(|| hash([&request.body[..]]));
+    let parts = [request.method.as_str().as_bytes(), request.path.as_bytes(), &body];
     Ok(NewOrder {
         reference: reference.into(),
         members: inside(&members),

@@ -106,7 +106,7 @@ impl ParsedMail {
             to: addresses(message.to()),
             cc: addresses(message.cc()),
             reply_to: addresses(message.reply_to()),
-            subject: message.subject().map(Into::into),
+            subject: header::subject(header).filter(|subject| !subject.is_empty()),
             ..Self::default()
         }
     }

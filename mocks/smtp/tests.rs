@@ -66,7 +66,7 @@ fn what_no_parser_reads_is_still_a_mail() {
     for content in ["", "\r\n", "just text", ".", "\0\u{1}\u{2}", "Subject"] {
         let identified = smtp.provider.identify(&mail(content));
         assert!(identified.early_refusal.is_none(), "{content:?}");
-        assert_eq!(identified.correlations.len(), 1, "{content:?}");
+        assert_eq!(identified.correlations.len(), 2, "one for each recipient: {content:?}");
     }
     assert_ne!(
         content_of(&smtp, &mail("just text")),

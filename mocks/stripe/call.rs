@@ -8,7 +8,8 @@ use time::Duration;
 use super::error::{StripeError, StripeResult};
 use super::form::{self, FormFields, FormValue};
 use super::{credentials, refusal, response, routes, v2};
-use crate::attempt::{HttpRequest, Identification, OperationKind, hash};
+use crate::attempt::{HttpRequest, Identification, OperationKind};
+use crate::fingerprint::hash;
 use crate::idempotency::Key;
 use crate::ledger::{Correlation, Hash, Reply, escape_non_utf8};
 use crate::store::random_id;
@@ -167,7 +168,7 @@ fn partition(account: &str) -> Arc<str> {
 /// Hashes the parameters, independent of their order.
 fn fingerprint(request: &HttpRequest, call: &StripeCall, leave_out: Option<&str>) -> Hash {
     let canonical = call.fields.canonical(leave_out);
-    let head = [request.method.as_str(), &request.path, &call.account];
+    let head = ["stripe", request.method.as_str(), &request.path, &call.account];
     let pairs = canonical.iter().flat_map(|(name, value)| [&**name, *value]);
     hash(head.into_iter().chain(pairs).map(str::as_bytes))
 }

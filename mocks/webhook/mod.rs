@@ -7,13 +7,15 @@ mod tests;
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use http::Method;
 use serde_json::json;
 
 use crate::attempt::{
-    HttpProvider, HttpRequest, Identification, InjectedRefusal, Operation, OperationKind, Provider, ProviderInfo, hash,
+    HttpProvider, HttpRequest, Identification, InjectedRefusal, Operation, OperationKind, Provider, ProviderInfo,
 };
 pub use crate::deliver::{SignatureScheme, SigningSecret};
+use crate::fingerprint::{self, hash};
 use crate::ledger::{Class, Correlation, Ledger, Reply, escape_non_utf8};
 use crate::store::Tx;
 pub use settings::{HookResponse, HookSettings, InvalidSetting, SettingsChange};
@@ -49,6 +51,8 @@ const ALLOW: &str = "DELETE, GET, HEAD, OPTIONS, PATCH, POST, PUT";
 #[derive(Clone, Debug)]
 pub struct WebhookTarget {
     ledger: Ledger,
+    /// The body of the one request that it serves, as it was sent, if that was compressed. A signature may be of these bytes.
+    compressed_body: Option<Bytes>,
 }
 
 /// A parsed request.
@@ -66,7 +70,10 @@ impl WebhookTarget {
     /// Creates the provider. The bodies of deliveries share the ledger's budget.
     #[must_use]
     pub fn new(ledger: Ledger) -> Self {
-        Self { ledger }
+        Self {
+            ledger,
+            compressed_body: None,
+        }
     }
 }
 
@@ -106,7 +113,7 @@ impl Provider for WebhookTarget {
     fn handle(&self, tx: &mut Tx<'_>, request: &HttpRequest, call: &HookCall) -> Reply {
         match call {
             HookCall::Append(sent) => {
-                let (delivery, settings) = target::append(tx, sent, request);
+                let (delivery, settings) = target::append(tx, sent, request, self.compressed_body.as_deref());
                 settings.reply(&delivery.id)
             }
             HookCall::Probe => {
@@ -136,6 +143,13 @@ impl HttpProvider for WebhookTarget {
             (Some(_), _) => "deliveries.append",
         })
     }
+
+    fn with_compressed_body(&self, compressed: &Bytes) -> Option<Arc<dyn crate::attempt::HttpMock>> {
+        Some(Arc::new(Self {
+            ledger: self.ledger.clone(),
+            compressed_body: Some(compressed.clone()),
+        }))
+    }
 }
 
 /// Returns the path after `/hooks/`, as sent; `None` if it is empty.
@@ -159,15 +173,15 @@ fn correlate(request: &HttpRequest, rest: &str) -> (Option<Arc<str>>, Correlatio
     let by = "content";
     let method = request.method.as_str().as_bytes();
     // A GET request carries its data in the query.
-    let parts = [
+    let query = fingerprint::http::query(&request.query, &[]);
+    let hash = hash([
         b"webhook",
         by.as_bytes(),
         target,
         method,
-        request.query.as_bytes(),
-        &request.body,
-    ];
-    let hash = hash(parts);
+        &query,
+        &request.content().hash(),
+    ]);
     (None, Correlation { by, hash })
 }
 

@@ -220,6 +220,7 @@ pub(super) fn append(
     tx: &mut Tx<'_>,
     sent: &Arc<RecordedDelivery>,
     request: &HttpRequest,
+    compressed_body: Option<&[u8]>,
 ) -> (Arc<HookDelivery>, HookSettings) {
     let target = find(tx, &sent.target);
     let mut target = target.map_or_else(|| new_target(&sent.target), |t| (*t).clone());
@@ -233,10 +234,12 @@ pub(super) fn append(
     let delivery = tx.put(HookDelivery {
         id: delivery,
         arrived,
-        signature: settings
-            .secret
-            .as_ref()
-            .map(|s| s.decision(&request.headers, &request.body, arrived)),
+        signature: settings.secret.as_ref().map(|secret| {
+            // Some senders sign before they compress, others after.
+            let verdict = |body| secret.decision(&request.headers, body, arrived);
+            let as_sent = compressed_body.map(verdict).filter(|sent| !sent.starts_with("invalid"));
+            as_sent.unwrap_or_else(|| verdict(&request.body))
+        }),
         sent: Arc::clone(sent),
     });
     (delivery, settings)

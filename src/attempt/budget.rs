@@ -48,11 +48,17 @@ impl BudgetShare {
         }
         enough
     }
+
+    /// Returns all bytes to the budget.
+    pub(crate) fn release(&mut self) {
+        let taken = std::mem::take(&mut self.taken);
+        self.budget.left.fetch_add(taken, Ordering::Relaxed);
+    }
 }
 
 impl Drop for BudgetShare {
     fn drop(&mut self) {
-        self.budget.left.fetch_add(self.taken, Ordering::Relaxed);
+        self.release();
     }
 }
 

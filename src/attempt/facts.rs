@@ -84,7 +84,7 @@ impl<R: RequestFacts> AttemptFacts<R> {
     /// Returns the hash by which the `on` of a rule in a request counts: that of the key, or of the content for mails and without a key.
     fn counted_by(&self) -> [u8; 16] {
         match &self.name {
-            Some(name) if !R::IS_MAIL => super::hash([name.as_bytes()]),
+            Some(name) if !R::IS_MAIL => crate::fingerprint::hash([name.as_bytes()]),
             _ => self.content,
         }
     }

@@ -3,12 +3,14 @@
 use std::fmt;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use http::Method;
 
 use super::{
     CompleteRequest, HttpProvider, HttpRequest, Operation, Pipeline, ProviderInfo, Responder, RunningAttempt,
     ScheduledProvider, SeedProvider, run_mock_pipeline,
 };
+use crate::idempotency::Key;
 use crate::store::AttemptHandle;
 
 /// An HTTP provider of any type. Every [`HttpProvider`] is one.
@@ -24,6 +26,18 @@ pub trait HttpMock: Send + Sync + 'static {
 
     /// Returns the part that does scheduled work, if there is one.
     fn schedule(&self) -> Option<&dyn ScheduledProvider>;
+
+    /// Returns the provider for one request whose body arrived as these compressed bytes, if it needs them besides the decompressed ones.
+    fn with_compressed_body(&self, compressed: &Bytes) -> Option<Arc<dyn HttpMock>> {
+        let _ = compressed;
+        None
+    }
+
+    /// Returns the key under which the response to a request is saved, if the provider enforces one.
+    fn key(&self, request: &HttpRequest) -> Option<Key> {
+        let _ = request;
+        None
+    }
 
     /// Runs a complete request through the pipeline.
     fn run(
@@ -50,6 +64,15 @@ impl<P: HttpProvider> HttpMock for P {
 
     fn schedule(&self) -> Option<&dyn ScheduledProvider> {
         HttpProvider::schedule(self)
+    }
+
+    fn with_compressed_body(&self, compressed: &Bytes) -> Option<Arc<dyn HttpMock>> {
+        HttpProvider::with_compressed_body(self, compressed)
+    }
+
+    fn key(&self, request: &HttpRequest) -> Option<Key> {
+        let identified = self.identify(request);
+        identified.key.filter(|_| identified.early_refusal.is_none())
     }
 
     fn run(

@@ -7,6 +7,7 @@ use super::fault;
 use super::handler::{AttemptHandler, Committed, ReserveResult};
 use super::{CompleteRequest, Identification, InjectedRefusal, KeyConflict, OperationKind, Provider};
 use crate::faults::{FaultDecision, Rules};
+use crate::fingerprint;
 use crate::idempotency::{self, Key, KeyStatus, Reservation};
 use crate::ledger::{Outcome, Reply};
 use crate::store::{AttemptDecision, AttemptHandle, Stale, Tx};
@@ -40,7 +41,6 @@ impl<P: Provider> MockHandler<P> {
         });
         let name = identified.name.clone();
         handle.note_late(|facts| facts.request = Some((name, stored_request)));
-        let content = identified.correlations.last().map(|c| c.hash);
         let facts = AttemptFacts {
             info: provider.info(),
             kind: match identified.only_reads {
@@ -49,7 +49,7 @@ impl<P: Provider> MockHandler<P> {
             },
             whole,
             name: identified.name.clone(),
-            content: content.unwrap_or_default(),
+            content: fingerprint::of_attempt(&identified.correlations),
             scope: handle.scope().name(),
             parsed_body: OnceLock::new(),
         };

@@ -278,6 +278,12 @@ pub trait HttpProvider: Provider<Request = super::HttpRequest> {
     fn schedule(&self) -> Option<&dyn ScheduledProvider> {
         None
     }
+
+    /// Returns the provider for one request whose body arrived as these compressed bytes, if it needs them besides the decompressed ones.
+    fn with_compressed_body(&self, compressed: &Bytes) -> Option<Arc<dyn super::HttpMock>> {
+        let _ = compressed;
+        None
+    }
 }
 
 impl ProviderInfo {

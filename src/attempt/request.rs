@@ -8,7 +8,9 @@ use http::{HeaderMap, Method};
 use serde_json::Value;
 
 use super::{Operation, RequestFacts};
-use crate::ledger::{escape_non_utf8, secrets};
+use crate::fingerprint::FieldPath;
+use crate::fingerprint::http::{self as fingerprint, Body};
+use crate::ledger::{Hash, escape_non_utf8, secrets};
 
 /// A complete HTTP request.
 #[derive(Clone, Debug)]
@@ -27,7 +29,7 @@ pub struct HttpRequest {
     pub client: IpAddr,
     /// The headers.
     pub headers: HeaderMap,
-    /// The body.
+    /// The body, after decompression.
     pub body: Bytes,
 }
 
@@ -36,6 +38,17 @@ impl HttpRequest {
     #[must_use]
     pub fn header_str(&self, name: &str) -> Option<&str> {
         self.headers.get(name)?.to_str().ok()
+    }
+
+    /// Returns the body with its `Content-Type`.
+    pub(crate) fn content(&self) -> Body<'_> {
+        Body::new(&self.headers, &self.body)
+    }
+
+    /// Returns the hash by which a repeat of this request to a provider is found. The omitted fields of the body are not compared.
+    pub(crate) fn fingerprint(&self, provider: &str, omitted: &[FieldPath]) -> Hash {
+        let target = fingerprint::target(provider, &self.method, &self.path, &self.query);
+        fingerprint::request(target, self.content().hash_without(omitted))
     }
 }
 

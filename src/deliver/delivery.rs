@@ -6,7 +6,12 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use super::{DeliveryTarget, OutgoingRequest};
-use crate::ledger::{Correlation, Ledger, StoredBody, hash, secrets};
+use crate::compression::Compression;
+use crate::fingerprint::{self, hash};
+use crate::ledger::{Correlation, Ledger, StoredBody, secrets};
+
+/// The largest size in bytes to which a compressed body is decompressed, to compare it.
+const MAX_DECOMPRESSED: u64 = 10 << 20;
 
 /// The provider and operation under which the ledger counts a sent request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,8 +132,11 @@ fn correlate(
         return named("event-id", &event.id);
     }
     let by = "content";
-    let method = http_request.method.as_str().as_bytes();
-    let hash = hash([provider, by.as_bytes(), url.as_bytes(), method, &http_request.body]);
+    let (place, query) = url.split_once('?').unwrap_or((&url, ""));
+    let target = fingerprint::http::target(source.provider, &http_request.method, place, query);
+    let body = fingerprint::http::Body::new(&http_request.headers, &http_request.body);
+    let body = body.hash_compressed(Compression::of(&http_request.headers).as_ref(), MAX_DECOMPRESSED);
+    let hash = fingerprint::http::request(target, body);
     (None, Correlation { by, hash })
 }
 

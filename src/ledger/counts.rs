@@ -11,10 +11,10 @@ use sha2::{Digest, Sha256};
 use super::seen::SeenHashes;
 use super::{Class, Fate, Outcome};
 
-/// The first 16 bytes of a SHA-256 hash.
+/// A hash of 128 bits.
 pub type Hash = [u8; 16];
 
-/// Hashes a list of parts. Each part is hashed with its length, so that different lists have different hashes.
+/// Hashes a list of parts with SHA-256, for ids that stay the same in every release. Each part is hashed with its length, so that different lists have different hashes.
 #[must_use]
 pub fn hash<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> Hash {
     let mut sha = Sha256::new();
@@ -191,7 +191,10 @@ impl OperationCounts {
         self.counts.duplicates += u64::from(repeated.is_some());
         if correlations.len() > 1 || self.class == Class::KeyAdvisory {
             for correlation in correlations {
-                *self.duplicates_by.entry(correlation.by).or_default() += u64::from(repeated == Some(correlation.by));
+                self.duplicates_by.entry(correlation.by).or_default();
+            }
+            if let Some(by) = repeated {
+                *self.duplicates_by.entry(by).or_default() += 1;
             }
         }
         repeated
@@ -296,6 +299,17 @@ impl ScopeCounts {
     ) -> Option<&'static str> {
         let index = *self.by_name.get(&(provider, operation))?;
         self.operations[index].correlate(&mut self.seen, correlations)
+    }
+
+    /// Where an attempt has several values from one source, such as one for each recipient, moves one that was seen before to their front.
+    /// The journal shows the first of each source, and with that one a reader finds the earlier attempt.
+    pub(crate) fn put_repeated_first(&self, correlations: &mut [Correlation]) {
+        let sources = correlations.chunk_by_mut(|one, other| one.by == other.by);
+        for values in sources.filter(|values| values.len() > 1) {
+            if let Some(repeated) = values.iter().position(|value| self.seen.contains(value.hash)) {
+                values.swap(0, repeated);
+            }
+        }
     }
 
     /// Returns about how many bytes the counts and the correlation values take.

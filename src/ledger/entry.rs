@@ -181,12 +181,14 @@ impl Entry {
         self.outcome.is_some() && self.fate.is_some()
     }
 
-    /// Returns the number of text bytes above [`USUAL_TEXT_BYTES`]: line, key, notes, headers of the answer.
+    /// Returns the number of text bytes above [`USUAL_TEXT_BYTES`]: line, key, notes, headers of the answer, and the hashes of an
+    /// email with many recipients.
     pub(super) fn excess_text_bytes(&self) -> u64 {
         let key = self.key.as_ref().map_or(0, |key| key.len());
         let notes: usize = self.notes.iter().map(String::len).sum();
         let answer = self.answer.as_ref().map_or(0, |answer| answer.headers.len());
-        (self.arrival.line.len() + key + notes + answer).saturating_sub(USUAL_TEXT_BYTES) as u64
+        let hashes = size_of_val(&self.correlations[..]);
+        (self.arrival.line.len() + key + notes + answer + hashes).saturating_sub(USUAL_TEXT_BYTES) as u64
     }
 
     /// Updates the relay record, if the attempt goes through a relay.
@@ -236,8 +238,8 @@ impl Entry {
         let hex = |bytes: &[u8]| bytes.iter().map(|b| format!("{b:02x}")).collect::<String>();
         let correlations: serde_json::Map<_, _> = self
             .correlations
-            .iter()
-            .map(|c| (c.by.to_owned(), hex(&c.hash).into()))
+            .chunk_by(|one, other| one.by == other.by)
+            .map(|values| (values[0].by.to_owned(), hex(&values[0].hash).into()))
             .collect();
         let (client, connection) = self.arrival.peer.shown();
         let mut rendered = serde_json::json!({

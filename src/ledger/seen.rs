@@ -24,6 +24,10 @@ impl SeenHashes {
         is_new
     }
 
+    pub(super) fn contains(&self, hash: Hash) -> bool {
+        self.shards.get(&hash[0]).is_some_and(|shard| shard.contains(&hash))
+    }
+
     /// Returns about how many bytes the set takes.
     pub(super) fn size(&self) -> u64 {
         // Each slot has a control byte, and an eighth of the slots stays free.

@@ -314,7 +314,8 @@ impl AttemptHandle {
         decision: AttemptDecision,
         effects: Vec<Effect>,
     ) {
-        let AttemptDecision { outcome, correlations } = decision;
+        let (outcome, mut correlations) = (decision.outcome, decision.correlations);
+        state.counts.put_repeated_first(&mut correlations);
         if let Some(decided) = state.counts.decide(id, outcome, &effects, &correlations) {
             Self::update(ledger, id, late_facts, |entry| {
                 entry.outcome = Some(outcome);

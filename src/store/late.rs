@@ -26,13 +26,19 @@ impl std::fmt::Debug for LateCorrelation {
 impl LateCorrelation {
     /// Adds the value, and counts the attempt as a duplicate if an earlier one had it. Does nothing if the world was reset.
     pub fn add(self, correlation: Correlation) {
+        self.add_all(vec![correlation]);
+    }
+
+    /// Does the same for several values. The attempt counts once, however many of them an earlier one had.
+    pub(crate) fn add_all(self, mut correlations: Vec<Correlation>) {
         let mut state = self.world.lock();
         if state.generation != self.generation {
             return;
         }
-        let duplicate = state.counts.correlate(self.provider, self.operation, &[correlation]);
+        state.counts.put_repeated_first(&mut correlations);
+        let duplicate = state.counts.correlate(self.provider, self.operation, &correlations);
         self.shared.ledger.update(self.id, |entry| {
-            entry.correlations.push(correlation);
+            entry.correlations.extend(correlations);
             entry.duplicate = duplicate;
         });
     }

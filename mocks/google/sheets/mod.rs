@@ -38,14 +38,14 @@ pub(super) static ROUTES: &[Route] = &[
 
 /// Describes the rows that a call adds below others, but not their place. A client that adds them again counts the rows anew, and so names
 /// another place.
-pub(super) fn appended(call: &GoogleCall) -> Option<String> {
+pub(super) fn appended_to(call: &GoogleCall) -> Option<String> {
     let range = NamedRange::parse(call.path.get(1)?).ok()?;
     let appends = match call.route?.operation.name {
         "sheets.spreadsheets.values.append" => true,
         "sheets.spreadsheets.values.update" => range.is_whole_rows(),
         _ => false,
     };
-    appends.then(|| json!([call.path[0], range.sheet, call.body["values"]]).to_string())
+    appends.then(|| json!([call.path[0], range.sheet, call.body["majorDimension"] == "COLUMNS"]).to_string())
 }
 
 fn get(tx: &mut Tx<'_>, call: &GoogleCall) -> GoogleResult {

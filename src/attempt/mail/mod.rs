@@ -1,19 +1,17 @@
 //! A complete mail, as providers get it, and the hashes by which duplicates are found.
 
 pub mod compose;
-mod exact;
-mod fingerprint;
-pub mod header;
 pub mod inbox;
-pub mod parts;
 
 use std::borrow::Cow;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 
-use super::{RequestFacts, hash};
+use super::RequestFacts;
+use crate::fingerprint::email;
 use crate::ledger::{Correlation, Hash, escape_non_utf8};
+pub use crate::mime::{header, parts};
 
 /// The longest Message-ID, in bytes: one line (RFC 5322, section 2.1.1).
 const LONGEST_MESSAGE_ID: usize = 998;
@@ -100,8 +98,9 @@ impl Mail {
         self
     }
 
-    fn fingerprint(&self) -> Hash {
-        *self.fingerprint.get_or_init(|| fingerprint::of(self))
+    /// Returns the hash of what the email says, without its recipients.
+    pub(crate) fn fingerprint(&self) -> Hash {
+        *self.fingerprint.get_or_init(|| email::content(&self.content))
     }
 
     fn raw_message_id(&self) -> Option<Cow<'_, [u8]>> {
@@ -121,19 +120,21 @@ impl Mail {
         Some(text[..text.floor_char_boundary(LONGEST_MESSAGE_ID)].into())
     }
 
-    /// Returns the hashes by which duplicates at a provider are found. The Message-ID repeats only when a mail server retries; the content
-    /// also repeats when the program sends the mail again.
+    /// Returns the hashes by which duplicates at a provider are found, for each recipient. The Message-ID repeats only when a mail server
+    /// retries; the content also repeats when the program sends the mail again.
     #[must_use]
     pub fn correlations(&self, provider: &str) -> Vec<Correlation> {
-        let by_id = self.raw_message_id().map(|id| Correlation {
-            by: "message-id",
-            hash: hash([provider.as_bytes(), b"message-id", &id]),
-        });
-        let by_content = Correlation {
-            by: "content",
-            hash: hash([provider.as_bytes(), b"content", &self.fingerprint()]),
-        };
-        by_id.into_iter().chain([by_content]).collect()
+        let values = [provider.as_bytes(), &self.fingerprint()];
+        let mut correlations = self.message_id_correlations(provider);
+        correlations.extend(email::by_recipient("content", &values, &self.envelope.recipients));
+        correlations
+    }
+
+    /// Returns the hashes of the Message-ID, one for each recipient; none without a Message-ID.
+    pub(crate) fn message_id_correlations(&self, provider: &str) -> Vec<Correlation> {
+        self.raw_message_id().map_or_else(Vec::new, |id| {
+            email::by_recipient("message-id", &[provider.as_bytes(), &id], &self.envelope.recipients).collect()
+        })
     }
 }
 
@@ -270,7 +271,7 @@ mod tests {
                 recipients,
                 ..Envelope::default()
             };
-            Mail::new(envelope, text.as_bytes().to_vec()).correlations("smtp")[1].hash
+            crate::fingerprint::of_attempt(&Mail::new(envelope, text.as_bytes().to_vec()).correlations("smtp"))
         };
         let first = text("b1", "7bit", "hello");
         let one = hash_of(&first, &["a", "b"]);

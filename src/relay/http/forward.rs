@@ -13,9 +13,10 @@ use super::progress::UploadProgress;
 use super::upload::RequestUpload;
 use super::{HttpRelay, headers, own_responses};
 use crate::attempt::{
-    AttemptFacts, AttemptHandler, Committed, HttpRequest, InjectedRefusal, OperationKind, StreamedResponse, fault, hash,
+    AttemptFacts, AttemptHandler, Committed, HttpRequest, InjectedRefusal, OperationKind, StreamedResponse, fault,
 };
 use crate::faults::{FaultDecision, Rules};
+use crate::fingerprint::{self, hash};
 use crate::ledger::{Correlation, Outcome, Reply};
 use crate::net::capacity::is_out_of_descriptors;
 use crate::net::http::body::IncompleteBody;
@@ -205,44 +206,31 @@ impl RequestForwarder {
         }
     }
 
-    /// Returns the hash by which duplicates are recognised: of the key, else of method, path and body. None without a key, if the body is
-    /// not complete.
-    fn correlation(&self) -> Option<Correlation> {
-        let relay_name = self.http_relay.relay.info.name.as_bytes();
+    /// Returns the hashes by which duplicates are recognised: of the key, else of the content. None without a key, if the body is not
+    /// complete.
+    fn correlations(&self) -> Option<Vec<Correlation>> {
+        let Some(key) = &self.facts.name else {
+            return self.upload_progress.correlations();
+        };
         let request = &self.facts.whole.request;
-        let (method, path) = (request.method.as_str().as_bytes(), request.path.as_bytes());
         // The path is included: callers use one order reference as the key of several different requests.
-        let by_key = self.facts.name.as_ref().map(|name| Correlation {
-            by: "key",
-            hash: hash([relay_name, b"key", method, path, name.as_bytes()]),
-        });
-        by_key.or_else(|| self.upload_progress.hash().map(self.content_correlation()))
-    }
-
-    /// Returns the function that adds the body's hash to those of method and path.
-    fn content_correlation(&self) -> impl FnOnce([u8; 32]) -> Correlation + Send + use<> {
-        let relay_name = self.http_relay.relay.info.name.as_bytes();
-        let request = &self.facts.whole.request;
-        let (method, path) = (request.method.as_str().as_bytes(), request.path.as_bytes());
-        let head = hash([relay_name, b"content", method, path, request.query.as_bytes()]);
-        move |body| Correlation {
-            by: "content",
-            hash: hash([&head[..], &body]),
-        }
+        let endpoint = fingerprint::http::target(self.facts.info.name, &request.method, &request.path, "");
+        let hash = hash([b"key", &endpoint[..], key.as_bytes()]);
+        Some(vec![Correlation { by: "key", hash }])
     }
 
     /// Counts an accepted request as a duplicate as soon as its body is complete: the upstream has answered before that.
     fn correlate_later(&self, handle: &AttemptHandle) {
         let late_correlation = handle.late_correlation(self.facts.info.name, self.facts.whole.operation.name);
-        let (hashed, correlation) = (self.upload_progress.hashed(), self.content_correlation());
+        let correlations = self.upload_progress.later_correlations();
         let pipeline = &self.http_relay.relay.context.pipeline;
         let stop = pipeline.stop.clone();
         pipeline.tasks.spawn(async move {
             tokio::select! {
                 () = stop.cancelled() => {}
-                body = hashed => {
-                    if let Ok(body) = body {
-                        late_correlation.add(correlation(body));
+                correlations = correlations => {
+                    if let Ok(correlations) = correlations {
+                        late_correlation.add_all(correlations);
                     }
                 }
             }
@@ -333,8 +321,8 @@ impl AttemptHandler for RequestForwarder {
             }
         };
         let (outcome, replays_accepted) = (committed.outcome, committed.replays_accepted);
-        let (facts, correlation) = (&self.facts, self.correlation());
-        let correlations = correlation.into_iter().collect();
+        let (facts, correlations) = (&self.facts, self.correlations());
+        let (is_correlated, correlations) = (correlations.is_some(), correlations.unwrap_or_default());
         let upstream_reached = !matches!(outcome, Outcome::Failed | Outcome::Incomplete);
         let ask = || facts.ask(rules, Some((outcome, replays_accepted)));
         let committing = fault::commit(
@@ -349,7 +337,7 @@ impl AttemptHandler for RequestForwarder {
             |()| upstream_reached.then(ask).flatten(),
         );
         let ((), fault) = committing.await?;
-        if outcome == Outcome::Accepted && correlation.is_none() {
+        if outcome == Outcome::Accepted && !is_correlated {
             self.correlate_later(handle);
         }
         Ok((committed, fault))

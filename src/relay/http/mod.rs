@@ -5,6 +5,7 @@
 //! connection to the upstream), `own_responses` (the relay's own responses).
 
 mod client;
+mod comparison;
 mod connection;
 mod download;
 mod forward;

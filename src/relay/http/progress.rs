@@ -1,4 +1,4 @@
-//! How much of a request's body has arrived, its hash, and its record in the journal.
+//! How much of a request's body has arrived, its hashes, and its record in the journal.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -8,7 +8,8 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::ledger::{Entry, Ledger, secrets};
+use super::comparison::ContentComparison;
+use crate::ledger::{Correlation, Entry, Ledger, secrets};
 use crate::net::http::body::IncompleteBody;
 use crate::store::AttemptHandle;
 
@@ -36,10 +37,12 @@ pub(super) struct UploadProgress {
 pub(super) struct UploadState {
     bytes: u64,
     hash: Sha256,
-    /// Whether the hash is that of the whole body.
-    is_hashed: bool,
-    /// Gets the hash of the whole body.
-    awaits_hash: Option<oneshot::Sender<[u8; 32]>>,
+    /// None for a request whose content is not compared, and once the body is complete.
+    comparison: Option<ContentComparison>,
+    /// The correlations of the content, from the end of the body until they are taken.
+    correlations: Option<Vec<Correlation>>,
+    /// Gets them, if the request was counted before.
+    awaits_correlations: Option<oneshot::Sender<Vec<Correlation>>>,
     part: BytesMut,
     pub(super) whole: bool,
     pub(super) broken: Option<IncompleteBody>,
@@ -48,8 +51,17 @@ pub(super) struct UploadState {
     pub(super) waiting_for_client: bool,
 }
 
+impl UploadState {
+    fn add_to_hashes(&mut self, data: &[u8]) {
+        self.hash.update(data);
+        if let Some(comparison) = &mut self.comparison {
+            comparison.push(data);
+        }
+    }
+}
+
 impl UploadProgress {
-    pub(super) fn new(handle: &AttemptHandle, head: Bytes) -> Arc<Self> {
+    pub(super) fn new(handle: &AttemptHandle, head: Bytes, comparison: Option<ContentComparison>) -> Arc<Self> {
         Arc::new(Self {
             ledger: handle.ledger().clone(),
             id: handle.id(),
@@ -57,8 +69,9 @@ impl UploadProgress {
             state: Mutex::new(UploadState {
                 bytes: 0,
                 hash: Sha256::new(),
-                is_hashed: false,
-                awaits_hash: None,
+                comparison,
+                correlations: None,
+                awaits_correlations: None,
                 part: BytesMut::new(),
                 whole: false,
                 broken: None,
@@ -72,34 +85,39 @@ impl UploadProgress {
         })
     }
 
-    /// Returns the hash of the body, if it is complete.
-    pub(super) fn hash(&self) -> Option<[u8; 32]> {
-        let state = self.lock();
-        state.is_hashed.then(|| state.hash.clone().finalize().into())
+    /// Takes the correlations of the content, if the body is complete.
+    pub(super) fn correlations(&self) -> Option<Vec<Correlation>> {
+        self.lock().correlations.take()
     }
 
-    /// Waits for the hash of the body. Fails if the body never becomes complete.
-    pub(super) fn hashed(&self) -> oneshot::Receiver<[u8; 32]> {
-        let (to, hashed) = oneshot::channel();
-        self.lock().awaits_hash = Some(to);
-        if self.hash().is_some() {
-            self.complete_hash();
-        }
-        hashed
-    }
-
-    /// Records that the hash is that of the whole body.
-    pub(super) fn complete_hash(&self) {
+    /// Waits for the correlations of the content. Fails if the body never becomes complete.
+    pub(super) fn later_correlations(&self) -> oneshot::Receiver<Vec<Correlation>> {
+        let (sender, receiver) = oneshot::channel();
         let mut state = self.lock();
-        state.is_hashed = true;
-        if let Some(to) = state.awaits_hash.take() {
-            let _ = to.send(state.hash.clone().finalize().into());
+        match state.correlations.take() {
+            Some(correlations) => _ = sender.send(correlations),
+            None => state.awaits_correlations = Some(sender),
+        }
+        receiver
+    }
+
+    /// Records that all of the body was seen, and computes the correlations of its content.
+    pub(super) fn complete_comparison(&self) {
+        // Under the lock, so that a response that arrives meanwhile waits, and is counted with them.
+        let mut state = self.lock();
+        let Some(comparison) = state.comparison.take() else {
+            return;
+        };
+        let correlations = comparison.finish(&state.hash.clone().finalize().into());
+        match state.awaits_correlations.take() {
+            Some(sender) => _ = sender.send(correlations),
+            None => state.correlations = Some(correlations),
         }
     }
 
-    /// Adds data to the hash that is not forwarded.
+    /// Adds data to the hashes that is not forwarded.
     pub(super) fn discard(&self, data: &Bytes) {
-        self.lock().hash.update(data);
+        self.lock().add_to_hashes(data);
     }
 
     /// Returns why the body is incomplete.
@@ -120,7 +138,7 @@ impl UploadProgress {
     pub(super) fn take(&self, data: &Bytes) {
         let mut state = self.lock();
         state.bytes += data.len() as u64;
-        state.hash.update(data);
+        state.add_to_hashes(data);
         let space = MAX_RECORDED_BODY.saturating_sub(state.part.len());
         state.part.extend_from_slice(&data[..space.min(data.len())]);
         state.last = Instant::now();
@@ -144,7 +162,7 @@ impl UploadProgress {
         state.waiting_for_client = false;
         drop(state);
         if broken.is_none() {
-            self.complete_hash();
+            self.complete_comparison();
         }
         self.note();
     }

@@ -6,11 +6,13 @@ use http::{Method, Request, StatusCode, request};
 use tokio_util::sync::CancellationToken;
 
 use super::super::leaving::run_pipeline;
+use super::comparison::ContentComparison;
 use super::forward::RequestForwarder;
 use super::progress::UploadProgress;
 use super::upload::RequestUpload;
 use super::{HttpRelay, ProxyClient, own_responses};
 use crate::attempt::{AttemptFacts, CompleteRequest, HttpRequest, Responder, RunningAttempt, method_operation};
+use crate::compression::{Compression, DecompressError};
 use crate::ledger::{Arrival, RelayRecord, escape_non_utf8, secrets};
 use crate::net::ending::Ending;
 use crate::net::http::body::IncompleteBody;
@@ -97,23 +99,24 @@ async fn attempt(
         entry.request = Some(recorded);
         entry.relayed = Some(Box::new(RelayRecord::default()));
     });
-    let upload_progress = UploadProgress::new(&handle, recorded_head);
+    let comparison = name.is_none().then(|| {
+        let (relay, path) = (http_relay.relay.info.name, &whole.request.path);
+        ContentComparison::new(relay, &head, path, context.limits.http_body, &context.arriving)
+    });
+    let upload_progress = UploadProgress::new(&handle, recorded_head, comparison);
     let mut upload = RequestUpload::new(incoming, &head, Arc::clone(&upload_progress), &read);
     if context.pipeline.rules.need_bodies(http_relay.relay.info.name) {
-        match upload.read_ahead(READ_AHEAD_LIMIT).await {
-            Ok(Some(body)) => whole.request.body = body,
-            Ok(None) => handle.note(|entry| {
-                entry
-                    .notes
-                    .push("the body is larger than 1 MiB: no rule has looked into it".into());
-            }),
+        let body = upload.read_ahead(READ_AHEAD_LIMIT).await;
+        match body.map(|body| decompressed(&head, body)) {
+            Ok(Ok(body)) => whole.request.body = body,
+            Ok(Err(why)) => handle.note(|entry| entry.notes.push(format!("{why}: no rule has looked into it"))),
             Err(IncompleteBody::Cut) => return Err(connection.end(Ending::Gone)),
             Err(broken) => return Err(turn_away(connection, handle, broken)),
         }
     }
     let asked = AttemptFacts {
         info: http_relay.relay.info,
-        content: crate::attempt::hash([head.method.as_str().as_bytes(), head.uri.to_string().as_bytes()]),
+        content: crate::fingerprint::hash([head.method.as_str().as_bytes(), head.uri.to_string().as_bytes()]),
         scope: handle.scope().name(),
         kind: whole.operation.kind,
         whole,
@@ -136,6 +139,20 @@ async fn attempt(
         never = client_left => never,
         answer = connection.wait(attempt, response_action, read.cancelled(), &paused) => answer,
     }
+}
+
+/// Returns the body that was read ahead as rules see it, or why they cannot. The upstream gets it as it was sent.
+fn decompressed(head: &request::Parts, body: Option<bytes::Bytes>) -> Result<bytes::Bytes, String> {
+    let body = body
+        .ok_or(DecompressError::TooLarge)
+        .and_then(|body| match Compression::of(&head.headers) {
+            Some(compression) => compression.decompress(&body, READ_AHEAD_LIMIT as u64).map(Into::into),
+            None => Ok(body),
+        });
+    body.map_err(|error| match error {
+        DecompressError::TooLarge => "the body is larger than 1 MiB".to_owned(),
+        DecompressError::Invalid(coding) => format!("the body is not valid {coding}"),
+    })
 }
 
 /// Ends an attempt whose body broke off while it was read ahead.

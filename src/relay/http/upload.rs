@@ -1,4 +1,4 @@
-//! A request's body on its way to the upstream: measured, hashed and streamed, never held in memory as a whole.
+//! A request's body on its way to the upstream: measured, hashed and streamed.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -253,7 +253,7 @@ impl BodyDiscarder {
                 }
                 tokio::task::consume_budget().await;
             }
-            upload_progress.complete_hash();
+            upload_progress.complete_comparison();
         };
         tokio::select! {
             () = self.0.stop.cancelled() => {}

@@ -10,6 +10,7 @@ use crate::attempt::{
     AttemptFacts, AttemptHandler, Committed, CompleteRequest, InjectedRefusal, Mail, RequestFacts as _, fault,
 };
 use crate::faults::{FaultDecision, Rules};
+use crate::fingerprint;
 use crate::ledger::{Correlation, Outcome, Reply};
 use crate::store::{AttemptDecision, AttemptHandle, Stale};
 
@@ -43,11 +44,10 @@ impl MailForwarder {
             entry.note_relayed(|relayed, now| relayed.request_end = Some(now));
         });
         let correlations = mail.correlations(relay.info.name);
-        let content = correlations.last().map(|correlation| correlation.hash);
         let facts = AttemptFacts {
             info: relay.info,
             name,
-            content: content.unwrap_or_default(),
+            content: fingerprint::of_attempt(&correlations),
             scope: handle.scope().name(),
             kind: whole.operation.kind,
             whole,

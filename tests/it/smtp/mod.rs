@@ -1,6 +1,7 @@
 //! Mail as its clients meet it.
 
 mod bounds;
+mod charsets;
 mod clients;
 mod commit;
 mod hostile;

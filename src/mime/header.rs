@@ -64,13 +64,13 @@ pub fn fields(header: &[u8]) -> impl Iterator<Item = (String, String)> + '_ {
 }
 
 /// Iterates over the values of a field as bytes, without decoding.
-pub(super) fn raw_values<'h>(header: &'h [u8], name: &'h str) -> impl Iterator<Item = Cow<'h, [u8]>> {
+pub(crate) fn raw_values<'h>(header: &'h [u8], name: &'h str) -> impl Iterator<Item = Cow<'h, [u8]>> {
     let named = folded(header).filter(move |(field_name, _)| field_name.eq_ignore_ascii_case(name.as_bytes()));
     named.map(|(_, value)| unfolded(value))
 }
 
 /// Returns a value without its angle brackets, if it has any.
-pub(super) fn without_brackets(value: &[u8]) -> &[u8] {
+pub(crate) fn without_brackets(value: &[u8]) -> &[u8] {
     let mut value = value.trim_ascii();
     while let [b'<' | b'>', rest @ ..] | [rest @ .., b'<' | b'>'] = value {
         value = rest;
@@ -97,6 +97,9 @@ pub fn subject(header: &[u8]) -> Option<String> {
 pub fn decoded(value: &str) -> String {
     if !value.contains("=?") {
         return value.to_owned();
+    }
+    if let Some(text) = super::strict::words(value.as_bytes()) {
+        return text;
     }
     let header = format!("Subject: {value}\r\n\r\n");
     let parse = || {

@@ -9,7 +9,7 @@ use mail_parser::decoders::quoted_printable::quoted_printable_decode;
 use mail_parser::{MessageParser, MimeHeaders as _};
 use memchr::{memchr, memmem};
 
-use super::header;
+use super::{charset, header};
 
 /// The deepest nesting of multiparts.
 const MAX_DEPTH: usize = 20;
@@ -107,6 +107,10 @@ impl<'m> Part<'m> {
     pub fn text(&self, longest: usize) -> String {
         let content = self.content();
         let content = &content[..content.len().min(longest)];
+        if let Some(charset) = self.charset.as_deref().and_then(charset::find) {
+            return charset.decode(content).0.into_owned();
+        }
+        // UTF-7 and the code pages of DOS.
         let decoder = self.charset.as_ref().and_then(|name| charset_decoder(name.as_bytes()));
         let decoded = decoder.and_then(|decode| catch_unwind(AssertUnwindSafe(|| decode(content))).ok());
         decoded.unwrap_or_else(|| String::from_utf8_lossy(content).into_owned())
@@ -146,6 +150,16 @@ impl<'m> Parts<'m> {
             found: 0,
             delimiter: memmem::Finder::new(b"\n--"),
         }
+    }
+
+    /// Iterates over the parts of a multipart HTTP body. Returns `None` if the body has no part with the boundary of its `Content-Type`.
+    pub(crate) fn of_body(content_type: &str, body: &'m [u8]) -> Option<Self> {
+        let boundary = Part::read(format!("Content-Type: {content_type}\r\n").as_bytes()).boundary?;
+        let mut parts = Self::of(body);
+        parts.boundaries.push(boundary);
+        let first = parts.next_delimiter(0)?;
+        parts.pass(Some(first));
+        Some(parts)
     }
 
     /// Parses the line at this position as a delimiter.

@@ -1,0 +1,107 @@
+//! The values by which the duplicates of a described provider are found.
+
+use minijinja::Value;
+
+use super::word::Pointer;
+use super::{DescribedCall, DescribedProvider};
+use crate::attempt::{HttpRequest, Mail};
+use crate::fingerprint::http::{self, Body};
+use crate::fingerprint::{FieldPath, email, hash};
+use crate::ledger::{Correlation, Hash};
+
+impl DescribedProvider {
+    /// Hashes what the client wants done. A key in the body is left out, as one in a header is: a client may make a new one for each try.
+    pub(super) fn hash_content(&self, request: &HttpRequest) -> Hash {
+        request.fingerprint(self.description.name(), self.key_field().as_slice())
+    }
+
+    /// Returns the correlations of a request that sends no email.
+    pub(super) fn correlations(&self, request: &HttpRequest, key: Option<&str>, content: Hash) -> Vec<Correlation> {
+        let by_key = key.map(|key| Correlation {
+            by: "idempotency-key",
+            hash: self.hash_key(request, key),
+        });
+        let by_content = Correlation {
+            by: "content",
+            hash: content,
+        };
+        by_key.into_iter().chain([by_content]).collect()
+    }
+
+    /// Returns the correlations of a request that sends these emails: those of each email for each of its recipients.
+    pub(super) fn email_correlations(
+        &self,
+        request: &HttpRequest,
+        key: Option<&str>,
+        (call, body): (&DescribedCall, &serde_json::Value),
+        emails: &[Mail],
+    ) -> Vec<Correlation> {
+        let provider = self.description.name();
+        let mut correlations = Vec::new();
+        if let Some(key) = key {
+            let key = self.hash_key(request, key);
+            let recipients = emails.iter().flat_map(|email| &email.envelope.recipients);
+            correlations.extend(email::by_recipient("idempotency-key", &[&key], recipients));
+        }
+        correlations.extend(emails.iter().flat_map(|email| email.message_id_correlations(provider)));
+        for (email, content) in emails.iter().zip(self.hash_emails(request, call, body, emails)) {
+            let values = [provider.as_bytes(), &content];
+            correlations.extend(email::by_recipient("content", &values, &email.envelope.recipients));
+        }
+        correlations
+    }
+
+    /// Hashes all that a request says about each of its emails, except for the recipients.
+    ///
+    /// The email in the inbox would not do: it lacks the attachments, the template and its data. The route is left out, so that an email
+    /// is the same alone and in a batch.
+    fn hash_emails(
+        &self,
+        request: &HttpRequest,
+        call: &DescribedCall,
+        parsed: &serde_json::Value,
+        emails: &[Mail],
+    ) -> Vec<Hash> {
+        let places = self.description.mail.as_ref().expect("only these send emails");
+        let bytes = email::without_content_ids(&request.body, parsed);
+        let body = Body::new(&request.headers, &bytes);
+        let each = call.route.and_then(|route| self.description.route(route).each.as_ref());
+        let each = each.filter(|each| parsed.pointer(&each.0).is_some_and(serde_json::Value::is_array));
+        let each = each.map(Pointer::path);
+        let items = each.as_ref().and_then(|each| body.elements(each));
+
+        let in_item = places.omitted_fields("item");
+        let mut in_body = places.omitted_fields("body");
+        in_body.extend(self.key_field());
+        in_body.extend(each.clone().map_or_else(|| in_item.clone(), |each| vec![each]));
+        // A batch that is the whole body has nothing besides its items.
+        let shared = (each != Some(FieldPath::new())).then(|| body.hash_without(&in_body));
+        let query = http::query(&request.query, &places.omitted_fields("query"));
+        let path = call.values.get_attr("path").unwrap_or_default().to_string();
+
+        let hash_email = |(index, (email, item)): (usize, (&Mail, &Value))| {
+            let own = match items.as_ref().and_then(|items| items.get(index)) {
+                Some(item) => Some(item.hash_without(&in_item)),
+                // The values of a form's field.
+                None => each.is_some().then(|| hash([item.to_string().as_bytes()])),
+            };
+            let values = minijinja::context! { item, ..call.values.clone() };
+            let raw = places.is_raw(&values).then(|| email.fingerprint());
+            let contents = [shared, own, raw];
+            let contents = contents.iter().flatten().map(Hash::as_slice);
+            hash([path.as_bytes(), &query].into_iter().chain(contents))
+        };
+        emails.iter().zip(&call.items).enumerate().map(hash_email).collect()
+    }
+
+    /// Hashes a key with its endpoint: callers use one order reference as the key of several different requests.
+    fn hash_key(&self, request: &HttpRequest, key: &str) -> Hash {
+        let endpoint = http::target(self.description.name(), &request.method, &request.path, "");
+        hash([b"idempotency-key", &endpoint[..], key.as_bytes()])
+    }
+
+    /// Returns the field of the body that has the key, if it is not in a header.
+    fn key_field(&self) -> Option<FieldPath> {
+        self.description.key.as_ref()?.body.as_ref().map(Pointer::path)
+    }
+}
