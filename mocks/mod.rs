@@ -10,10 +10,12 @@ pub mod stripe;
 pub mod webhook;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::attempt::{HttpMock, Outbox as _, Provider as _, ProviderInfo, ProviderSetting, ProviderSettings};
 use crate::deliver::AllowedHosts;
 use crate::ledger::{JournalLimits, Ledger};
+use crate::net::http::cors::AllowedOrigins;
 use described::{DescribedProvider, Description, StandIns};
 
 /// The settings of the providers.
@@ -62,6 +64,10 @@ pub struct Mocks {
     pub smtp: Arc<smtp::MailSink>,
     /// The sender of Stripe's webhooks.
     pub stripe_webhooks: Arc<stripe::StripeWebhooks>,
+    /// The origins whose pages may call them from a browser.
+    pub(crate) origins: AllowedOrigins,
+    /// How far away their hosts seem to a client of the proxy: the pause before the TLS handshake in a tunnel.
+    pub(crate) tunnel_delay: Duration,
 }
 
 impl Mocks {
@@ -90,6 +96,8 @@ impl Mocks {
             stand_ins: settings.stand_in.then(|| StandIns::new(ledger.clone())),
             smtp: Arc::new(smtp::MailSink::new(ledger.clone())),
             stripe_webhooks: Arc::default(),
+            origins: AllowedOrigins::default(),
+            tunnel_delay: Duration::ZERO,
         }
     }
 

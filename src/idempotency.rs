@@ -114,6 +114,12 @@ pub fn check_key(tx: &mut Tx<'_>, key: &Key, attempt: u64) -> KeyStatus {
     }
 }
 
+/// Returns whether a key has a record that has not expired, or is in progress. A request with such a key creates nothing.
+pub(crate) fn is_live(tx: &mut Tx<'_>, key: &Key) -> bool {
+    // No attempt has this id, so no reservation is its own.
+    !matches!(check_key(tx, key, u64::MAX), KeyStatus::Fresh)
+}
+
 /// Writes the record of a key.
 pub fn record(tx: &mut Tx<'_>, key: &Key, reply: &Reply, reference: Arc<str>) {
     let accepted = tx.has_effects();

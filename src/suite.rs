@@ -25,7 +25,7 @@ pub use addresses::Addresses;
 pub use builder::Builder;
 pub use stripe_webhook::StripeWebhook;
 
-pub use crate::net::{ConnectionLimits, ListenAddress};
+pub use crate::net::{AllowedOrigin, ConnectionLimits, ListenAddress};
 pub use crate::server::smtp::{AuthMechanism, SmtpSettings};
 pub use crate::server::{AllowedHost, DirectConnector, HostConnector, ListenerKind};
 

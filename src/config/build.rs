@@ -25,6 +25,7 @@ impl Config {
             .arriving(limits.arriving_memory)
             .memory(limits.memory)
             .hang_cap(limits.hang_cap)
+            .tunnel_delay(self.tunnel_delay)
             .mocks(self.mocks.clone())
             .admin(self.admin_token.as_ref().map(HiddenText::reveal), &self.admin_host)
             .deliver_hosts(&self.deliver_host)
@@ -43,6 +44,9 @@ impl Config {
         }
         for host in &self.allow_host {
             builder = builder.allow_host(host.clone());
+        }
+        for origin in &self.allow_origin {
+            builder = builder.allow_origin(origin.clone());
         }
         for file in &self.provider {
             builder = builder.provider_file(file);

@@ -27,8 +27,8 @@ pub use self::settings::{SETTINGS, Setting};
 pub use self::source::{SettingOrigin, SettingSource};
 pub use self::value::{LogFormat, duration, size};
 pub use crate::mocks::MockSettings;
-pub use crate::suite::AllowedHost;
 pub use crate::suite::ListenAddress;
+pub use crate::suite::{AllowedHost, AllowedOrigin};
 pub use crate::suite::{AuthMechanism, SmtpSettings, StripeWebhook};
 
 /// The validated configuration.
@@ -65,6 +65,10 @@ pub struct Config {
     pub deliver_host: Vec<String>,
     /// Real hosts that clients can reach through the forward proxy.
     pub allow_host: Vec<AllowedHost>,
+    /// The pause before the TLS handshake in a tunnel of the forward proxy.
+    pub tunnel_delay: Duration,
+    /// Origins whose pages may call the mocks from a browser, besides those on loopback.
+    pub allow_origin: Vec<AllowedOrigin>,
     /// The files that describe further providers.
     pub provider: Vec<PathBuf>,
     /// The settings of the providers.
@@ -198,6 +202,8 @@ impl Config {
             admin_host: Vec::new(),
             deliver_host: Vec::new(),
             allow_host: Vec::new(),
+            tunnel_delay: Duration::ZERO,
+            allow_origin: Vec::new(),
             provider: Vec::new(),
             mocks: MockSettings::default(),
             admin_token: None,

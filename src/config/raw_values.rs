@@ -1,6 +1,7 @@
 //! The values from flags, environment and file, each with its source, before they are validated.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use toml::Value;
@@ -11,9 +12,30 @@ use super::{ConfigProblem, RawSettings, RawValue, SETTINGS, Setting, SettingSour
 /// Variables that only the commands for a running suite read.
 const CLIENT_VARIABLES: [&str; 2] = ["ACKDROP_URL", "ACKDROP_SCOPE"];
 
-/// Returns whether Kubernetes sets this variable in every pod next to a Service called `ackdrop`.
-fn is_service_link(name: &str) -> bool {
-    name == "ACKDROP_PORT" || name.starts_with("ACKDROP_PORT_") || name.starts_with("ACKDROP_SERVICE_")
+/// Returns whether Kubernetes sets this variable in every pod next to a Service called `ackdrop` or `ackdrop-…`.
+///
+/// Name and value must both have the form that Kubernetes gives them, so `ACKDROP_SMTP_PORT=1025` is still a mistake.
+fn is_service_link(name: &str, value: &str) -> bool {
+    let is_port = |text: &str| text.parse::<u16>().is_ok();
+    let is_address = value.parse::<IpAddr>().is_ok();
+    let is_protocol = |text: &str| {
+        ["tcp", "udp", "sctp"]
+            .iter()
+            .any(|known| text.eq_ignore_ascii_case(known))
+    };
+    let is_url = value.split_once("://").is_some_and(|(scheme, _)| is_protocol(scheme));
+    let words: Vec<&str> = name.split('_').collect();
+    match words[1..] {
+        ["PORT", ..] | ["SERVICE", _, ..] => true,
+        [.., "PORT", port, protocol, last] if is_port(port) && is_protocol(protocol) => {
+            matches!(last, "ADDR" | "PORT" | "PROTO")
+        }
+        [.., "PORT", port, protocol] if is_port(port) && is_protocol(protocol) => true,
+        [.., "SERVICE", "HOST"] if is_address => true,
+        [.., "PORT"] if is_url => true,
+        // The name of a port may follow.
+        _ => words.windows(2).any(|pair| pair == ["SERVICE", "PORT"]) && is_port(value),
+    }
 }
 
 /// Returns all variables of the process whose names begin with `ACKDROP_`. No other function here reads the process's environment.
@@ -111,7 +133,7 @@ fn from_environment(env: &BTreeMap<String, String>, problems: &mut Vec<ConfigPro
             Some(setting) => {
                 by_name.insert(setting.name, numbered(vec![text.trim().to_owned()], &source));
             }
-            None if CLIENT_VARIABLES.contains(&name.as_str()) || is_service_link(name) => {}
+            None if CLIENT_VARIABLES.contains(&name.as_str()) || is_service_link(name, text) => {}
             None => {
                 let names = SETTINGS.iter().map(|setting| variable(setting.name));
                 let names = names.chain(CLIENT_VARIABLES.map(str::to_owned));

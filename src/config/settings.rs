@@ -7,8 +7,8 @@ use std::time::Duration;
 use super::addresses::UsedAddresses;
 use super::value::{boolean, count, duration, mechanism, size};
 use super::{
-    AllowedHost, AuthMechanism, Config, ConfigProblem, HiddenText, ListenAddress, LogFormat, RawValue, SeedFile,
-    StripeWebhook,
+    AllowedHost, AllowedOrigin, AuthMechanism, Config, ConfigProblem, HiddenText, ListenAddress, LogFormat, RawValue,
+    SeedFile, StripeWebhook,
 };
 use crate::attempt::{ProviderSetting, ProviderSettingKind};
 use crate::mocks;
@@ -42,6 +42,7 @@ pub(super) enum SettingKind {
     HostNames(SettingField<Vec<String>>),
     Webhooks(SettingField<Vec<StripeWebhook>>),
     ProxyHosts(SettingField<Vec<AllowedHost>>),
+    Origins(SettingField<Vec<AllowedOrigin>>),
     Path(SettingField<Option<PathBuf>>),
     Paths(SettingField<Vec<PathBuf>>),
     Seed(SettingField<Option<SeedFile>>),
@@ -58,6 +59,8 @@ pub(super) enum SettingKind {
     },
     /// A duration above zero.
     Time(SettingField<Duration>),
+    /// A duration that may be zero.
+    Delay(SettingField<Duration>),
     /// A setting that a provider declares.
     Provider(&'static ProviderSetting),
 }
@@ -90,6 +93,8 @@ fn own_settings() -> Vec<Setting> { vec![
     row("relay", LISTENERS, "RELAY", "", "Relay to a real provider, counted and with faults: name=LISTEN,UPSTREAM[;option=value]…, as in pay=127.0.0.1:9000,https://api.example.com. Repeatable", SettingKind::Relays(|c| &mut c.relays)),
     row("upstream_ca", LISTENERS, "FILE", "", "Let relays trust the certificates of this PEM file too, beside the public authorities", SettingKind::Path(|c| &mut c.upstream_ca)),
     row("allow_host", GENERAL, "HOST", "", "Let clients of the forward proxy through to this host (a name, an address, or *.example.com); any other host that the suite does not play is refused. Repeatable", SettingKind::ProxyHosts(|c| &mut c.allow_host)),
+    row("tunnel_delay", GENERAL, "TIME", "50ms", "Pause so long before the TLS handshake in a tunnel of the forward proxy, as a distant host would; Node drops a connection whose server replies at once", SettingKind::Delay(|c| &mut c.tunnel_delay)),
+    row("allow_origin", GENERAL, "ORIGIN", "", "Let pages of this origin (such as http://web:3000, or * for all) call the mocks from a browser, besides those on localhost; the admin API stays closed to them. Repeatable", SettingKind::Origins(|c| &mut c.allow_origin)),
     row("provider", GENERAL, "FILE", "", "Play the provider that this TOML file describes, at its hosts and under /NAME/… Repeatable", SettingKind::Paths(|c| &mut c.provider)),
     row("stand_in", GENERAL, "BOOL", "false", "Play every other host for clients of the forward proxy: answer {} with status 200, and count each write under the host's name, such as api-example-com", SettingKind::Switch(|c| &mut c.mocks.stand_in)),
     row("fault", GENERAL, "RULE", "", "Arm a fault rule, as JSON or as 'drop-after-commit; how=reset; on=1'. Repeatable; the file's rules, flags' and the environment's are all armed, in this order", SettingKind::Faults(|c| &mut c.faults)),
@@ -150,6 +155,7 @@ impl Setting {
                 | SettingKind::Mechanisms(_)
                 | SettingKind::HostNames(_)
                 | SettingKind::ProxyHosts(_)
+                | SettingKind::Origins(_)
                 | SettingKind::Paths(_)
                 | SettingKind::Webhooks(_)
         )
@@ -160,7 +166,10 @@ impl Setting {
     pub(super) fn splits_at_commas(&self) -> bool {
         matches!(
             self.kind,
-            SettingKind::Listeners(_) | SettingKind::HostNames(_) | SettingKind::ProxyHosts(_)
+            SettingKind::Listeners(_)
+                | SettingKind::HostNames(_)
+                | SettingKind::ProxyHosts(_)
+                | SettingKind::Origins(_)
         )
     }
 
@@ -235,6 +244,10 @@ impl SettingKind {
                 let allowed = each(values, problems, str::parse);
                 field(config).extend(allowed.into_iter().map(|(host, _)| host));
             }
+            Self::Origins(field) => {
+                let allowed = each(values, problems, str::parse);
+                field(config).extend(allowed.into_iter().map(|(origin, _)| origin));
+            }
             Self::Paths(field) => {
                 let paths = each(values, problems, |text| not_empty(text).map(PathBuf::from));
                 field(config).extend(paths.into_iter().map(|(path, _)| path));
@@ -265,6 +278,7 @@ impl SettingKind {
                     }),
                 }
             }
+            Self::Delay(field) => one(values, problems, field(config), duration),
             Self::Time(field) => one(values, problems, field(config), |text| match duration(text)? {
                 Duration::ZERO => Err("must be longer than nothing".to_owned()),
                 time => Ok(time),

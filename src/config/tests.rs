@@ -35,6 +35,7 @@ fn samples(setting: &Setting) -> [&'static str; 3] {
         ("SIZE", _) => ["11KiB", "12MB", "13"],
         ("TIME", _) => ["11ms", "12s", "13m"],
         ("URL", _) => ["http://a", "http://b;events=charge.failed", "http://c"],
+        ("ORIGIN", _) => ["http://a", "https://b:8443", "*"],
         ("RULE", _) => ["pass", "refuse; status=402", r#"{"mode":"pass"}"#],
         ("RELAY", _) => ["a=:0,http://x", "b=:0,http://x", "c=:0,https://x"],
         // The seed file is read at once, so these must be existing TOML files.
@@ -255,4 +256,38 @@ fn the_named_file_is_read_and_a_missing_one_is_a_problem_beside_the_others() {
         "{reported}"
     );
     assert_eq!(lines[1], "ACKDROP_LOG: `loud` is none of text, json, off");
+}
+
+#[test]
+fn kubernetes_variables_of_any_service_are_ignored_and_mistyped_settings_are_not() {
+    for service in ["", "_SMTP", "_SERVICE", "_HTTP_BODY", "_MOCKS_PORT_2"] {
+        for (link, value) in [
+            ("SERVICE_HOST", "fd00::1"),
+            ("SERVICE_PORT", "1025"),
+            ("SERVICE_PORT_WEB_UI", "8080"),
+            ("SERVICE_PORT_PORT", "8080"),
+            ("PORT", "tcp://10.0.0.1:1025"),
+            ("PORT_1025_TCP", "tcp://10.0.0.1:1025"),
+            ("PORT_1025_TCP_ADDR", "10.0.0.1"),
+            ("PORT_1025_TCP_PORT", "1025"),
+            ("PORT_53_UDP_PROTO", "udp"),
+        ] {
+            let name = format!("ACKDROP{service}_{link}");
+            assert!(Config::validate(&raw(&[], &[(&name, value)], "")).is_ok(), "{name}");
+        }
+    }
+    for (name, value) in [
+        ("ACKDROP_SMTP_PORT", "1025"),
+        ("ACKDROP_SMTP_HOST", "10.0.0.1"),
+        ("ACKDROP_SMPT", ":1025"),
+        ("ACKDROP_HTTP_PORT_8080", "on"),
+    ] {
+        assert!(problems(&raw(&[], &[(name, value)], ""))[0].contains(name));
+    }
+}
+
+#[test]
+fn the_tunnel_delay_may_be_zero() {
+    let config = Config::validate(&raw(&[("tunnel_delay", &["0s"])], &[], "")).unwrap();
+    assert_eq!(config.tunnel_delay, Duration::ZERO);
 }

@@ -79,7 +79,7 @@ pub(super) fn check<'r, 'f>(conditions: &'r [Condition], facts: &MatchFacts<'f>)
             break;
         }
         let actual = condition.field.value_in(facts);
-        if condition.expected.accepts(&actual) {
+        if condition.expected.accepts(&actual) || condition.accepts_clean_path(facts) {
             continue;
         }
         if let Some(miss) = &mut first_miss {
@@ -112,6 +112,33 @@ pub(super) fn may_match(conditions: &[Condition], facts: &MatchFacts<'_>) -> boo
         .iter()
         .filter(|condition| matches!(condition.field, ConditionField::Provider | ConditionField::Scope));
     known.all(|condition| condition.expected.accepts(&condition.field.value_in(facts)))
+}
+
+impl Condition {
+    /// Returns whether this is a condition on the path that holds once repeated slashes are merged, in the path and in the pattern.
+    fn accepts_clean_path(&self, facts: &MatchFacts<'_>) -> bool {
+        let (ConditionField::Path, ExpectedValue::Text(pattern), Some(path)) =
+            (&self.field, &self.expected, facts.path)
+        else {
+            return false;
+        };
+        let is_unclean = pattern.as_str().contains("//") || path.contains("//");
+        is_unclean && WildcardPattern::new(merge_slashes(pattern.as_str())).matches(&merge_slashes(path))
+    }
+}
+
+/// Replaces each run of slashes in a path by one. A client whose base URL ends in `/` asks for `//v1/charges`.
+pub(crate) fn merge_slashes(path: &str) -> Cow<'_, str> {
+    if !path.contains("//") {
+        return path.into();
+    }
+    let mut merged = String::with_capacity(path.len());
+    for character in path.chars() {
+        if character != '/' || !merged.ends_with('/') {
+            merged.push(character);
+        }
+    }
+    merged.into()
 }
 
 impl ConditionMiss<'_, '_> {

@@ -32,6 +32,7 @@ mod tests;
 pub use bind::bind_scope;
 pub use catalog::{KnownProvider, Protocol, ProviderCatalog};
 pub use condition::comparable_sql;
+pub(crate) use condition::merge_slashes;
 pub use facts::MatchFacts;
 pub use parse::{mode_names, parse_json, parse_value};
 pub use problem::RuleProblem;

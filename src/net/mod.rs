@@ -18,6 +18,7 @@ use crate::attempt::{ByteBudget, Pipeline};
 use tls::CertificateAuthority;
 
 pub use capacity::Capacity;
+pub use http::cors::AllowedOrigin;
 pub use listen::ListenAddress;
 
 /// Limits on what clients may send and keep open.

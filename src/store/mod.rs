@@ -132,9 +132,19 @@ impl Store {
     /// [`refused_scopes`](Self::refused_scopes) and [`memory`](Self::memory) count these failures.
     pub fn begin(&self, scope: &Scope, arrival: Arrival) -> Result<AttemptHandle, NoRoom> {
         if !self.make_room() {
-            self.0.memory.refuse();
-            return Err(NoRoom::Memory);
+            return Err(self.refuse_for_memory());
         }
+        self.begin_anyway(scope, arrival)
+    }
+
+    /// Counts a request that is refused because the memory is full, and returns the error for it.
+    pub(crate) fn refuse_for_memory(&self) -> NoRoom {
+        self.0.memory.refuse();
+        NoRoom::Memory
+    }
+
+    /// Does what [`begin`](Self::begin) does, whether the memory is full or not.
+    pub(crate) fn begin_anyway(&self, scope: &Scope, arrival: Arrival) -> Result<AttemptHandle, NoRoom> {
         let world = self.world(scope).inspect_err(|_| {
             self.0.worlds.refuse(scope);
             tracing::info!("refused for want of room: scope {scope}");
@@ -242,7 +252,7 @@ impl Store {
     }
 
     /// Lets the oldest objects leave if the memory is full. Returns whether there is room.
-    fn make_room(&self) -> bool {
+    pub(crate) fn make_room(&self) -> bool {
         let evict = |until| {
             let (mut eviction, now) = (Eviction::default(), self.0.now());
             for world in self.0.worlds.all() {

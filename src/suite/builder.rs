@@ -9,8 +9,8 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::{
-    Addresses, AllowedHost, ConnectionLimits, HostConnector, ListenAddress, ListenerKind, SmtpSettings, StartError,
-    StripeWebhook, Suite, lines, provider_files, read_rules,
+    Addresses, AllowedHost, AllowedOrigin, ConnectionLimits, HostConnector, ListenAddress, ListenerKind, SmtpSettings,
+    StartError, StripeWebhook, Suite, lines, provider_files, read_rules,
 };
 use crate::admin::{self, AccessPolicy, AdminContext, DrillRegistry, SeedableObjects};
 use crate::attempt::{ByteBudget, Dispatcher, HoldRegistry, InvalidField, Pipeline, Scheduler};
@@ -18,6 +18,7 @@ use crate::deliver::{AllowedHosts, HttpSender};
 use crate::faults::{self, ProviderCatalog, Rules};
 use crate::ledger::{self, Ledger, UnmatchedRequests};
 use crate::mocks::{MockSettings, Mocks};
+use crate::net::http::cors::AllowedOrigins;
 use crate::net::tls::CertificateAuthority;
 use crate::net::{Capacity, ServerContext};
 use crate::relay::{BoundRelay, RelayRegistry, RelaySpec, UpstreamTls};
@@ -44,6 +45,8 @@ pub struct Builder {
     allowed: AllowedHosts,
     stripe_webhooks: Vec<StripeWebhook>,
     proxy_hosts: Vec<AllowedHost>,
+    tunnel_delay: Duration,
+    origins: Vec<AllowedOrigin>,
     connector: Option<Arc<dyn HostConnector>>,
     relays: Vec<RelaySpec>,
     upstream_ca: Option<PathBuf>,
@@ -75,6 +78,8 @@ impl Default for Builder {
             allowed: AllowedHosts::default(),
             stripe_webhooks: Vec::new(),
             proxy_hosts: Vec::new(),
+            tunnel_delay: Duration::from_millis(50),
+            origins: Vec::new(),
             connector: None,
             relays: Vec::new(),
             upstream_ca: None,
@@ -204,6 +209,19 @@ impl Builder {
         self
     }
 
+    /// Sets the pause before the TLS handshake in a tunnel of the forward proxy, by default 50 ms. Node drops a connection whose server
+    /// replies at once.
+    pub fn tunnel_delay(mut self, delay: Duration) -> Self {
+        self.tunnel_delay = delay;
+        self
+    }
+
+    /// Allows pages of this origin to call the mocks from a browser, besides those on loopback.
+    pub fn allow_origin(mut self, origin: AllowedOrigin) -> Self {
+        self.origins.push(origin);
+        self
+    }
+
     /// Sets how the forward proxy connects to allowed hosts, in place of the system's own way.
     pub fn connector(mut self, connector: Arc<dyn HostConnector>) -> Self {
         self.connector = Some(connector);
@@ -241,7 +259,9 @@ impl Builder {
         self.allowed = self.allowed.open(guard.is_open());
         self.mocks.webhook_hosts = self.allowed.clone();
         self.mocks.files = provider_files::read(&self.provider_files)?;
-        let mocks = Mocks::new(&ledger, &self.mocks);
+        let mut mocks = Mocks::new(&ledger, &self.mocks);
+        mocks.origins = AllowedOrigins::new(&self.origins);
+        mocks.tunnel_delay = self.tunnel_delay;
         self.check_allowed_hosts(&mocks)?;
         let objects = SeedableObjects::new(&mocks.http);
         let initial_state = self.initial_state(&objects)?;

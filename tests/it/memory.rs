@@ -117,6 +117,53 @@ async fn when_living_keys_fill_the_memory_new_attempts_are_refused_until_they_ex
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_retry_with_a_live_key_gets_its_saved_response_while_the_memory_is_full() {
+    with(
+        |b| b.memory(1 << 20),
+        async |app: &App| {
+            let email = json!({"from": "a@x", "to": "b@x", "subject": "s", "text": "t"});
+            let calls = [
+                Call::charge().key("k"),
+                Call::charge().key("k").in_scope("alice"),
+                Call::order("r").key("k"),
+                Call::post("/resend/emails").json(&email).key("k"),
+            ];
+            let mut saved = Vec::new();
+            for call in &calls {
+                saved.push(app.call(call.clone()).await);
+            }
+            let (mut conn, mut charged) = (app.connect().await, 0);
+            while charge(&mut conn, &format!("a{charged}"), "amount=100").await.0 == 200 {
+                charged += 1;
+                assert!(charged < 5_000, "the limit does nothing");
+            }
+            for (call, saved) in calls.into_iter().zip(saved) {
+                let again = app.call(call).await;
+                assert_eq!((again.status, again.text()), (saved.status, saved.text()));
+            }
+            assert_eq!(
+                charge(&mut conn, "a0", "amount=101").await.0,
+                400,
+                "another request under the key"
+            );
+            for new in [
+                Call::charge(),
+                Call::charge().key("new"),
+                Call::charge().key("k").in_scope("bob"),
+            ] {
+                assert_eq!(app.call(new).await.status, 503);
+            }
+            let stats = app.suite.stats();
+            assert_eq!(
+                (stats.total.replayed, stats.effects["charge"], stats.memory.refused),
+                (4, charged + 2, 4)
+            );
+        },
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_mail_and_a_webhook_that_have_left_are_still_known_as_the_first() {
     with(
         |b| b.memory(1 << 20),

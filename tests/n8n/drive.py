@@ -2,7 +2,8 @@
 
     drive.py NODE N8N POSTGRES_BIN [--passes N] [--only LETTERS] [--keep] [--write]
 
-The letters are those of README.md, m the guards that are broken on purpose, s the mail that hangs for 600 s.
+The letters are those of README.md, m the guards that are broken on purpose, s the mail that hangs for 600 s. The case l keeps all
+processors busy, so it runs only when it is named.
 """
 
 import argparse
@@ -106,6 +107,8 @@ def run_steady(world, book, options):
 
 
 def run_killed(world, book, options):
+    if not any(letter in options.only for letter, *_ in crashes.kills()):
+        return
     world.prepare()
     for _ in range(options.passes):
         for letter, fault, do in crashes.kills():

@@ -5,13 +5,14 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::{Bytes, BytesMut};
-use http::StatusCode;
+use http::{HeaderMap, StatusCode};
 use http_body::{Body, Frame, SizeHint};
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 
 use super::request_body::RequestBody;
 use crate::attempt::{ByteBudget, StreamBody};
+use crate::compression::{Compression, DecompressError};
 use crate::net::measured::ResponseMeter;
 
 /// The reason why a request's body could not be read completely.
@@ -19,6 +20,10 @@ use crate::net::measured::ResponseMeter;
 pub(crate) enum IncompleteBody {
     /// It is larger than the limit.
     TooLarge,
+    /// It is larger than the limit after decompression.
+    TooLargeDecompressed,
+    /// It cannot be decompressed with the coding of this name.
+    InvalidCompression(&'static str),
     /// The memory budget for arriving bodies is used up.
     OverBudget,
     /// It arrived too slowly.
@@ -41,10 +46,10 @@ impl IncompleteBody {
     /// Returns the HTTP status for this reason.
     pub(crate) fn status(self) -> StatusCode {
         match self {
-            Self::TooLarge => StatusCode::PAYLOAD_TOO_LARGE,
+            Self::TooLarge | Self::TooLargeDecompressed => StatusCode::PAYLOAD_TOO_LARGE,
             Self::OverBudget => StatusCode::SERVICE_UNAVAILABLE,
             Self::Idle => StatusCode::REQUEST_TIMEOUT,
-            Self::Malformed | Self::Cut => StatusCode::BAD_REQUEST,
+            Self::Malformed | Self::Cut | Self::InvalidCompression(_) => StatusCode::BAD_REQUEST,
         }
     }
 
@@ -52,6 +57,10 @@ impl IncompleteBody {
     pub(crate) fn text(self, limit: u64) -> String {
         match self {
             Self::TooLarge => format!("the body is larger than {limit} bytes; --http-body SIZE lets larger ones in"),
+            Self::TooLargeDecompressed => format!("after decompression, {}", Self::TooLarge.text(limit)),
+            Self::InvalidCompression(coding) => format!(
+                "the body is not valid {coding}, which its Content-Encoding or Transfer-Encoding names; compress it so, or leave the header out"
+            ),
             Self::OverBudget => "too many bytes of bodies are arriving at once".to_owned(),
             Self::Idle => "the body came too slowly".to_owned(),
             Self::Malformed => "the framing of the body is broken".to_owned(),
@@ -60,12 +69,26 @@ impl IncompleteBody {
     }
 }
 
-/// Reads a whole body, within the size limit and the memory budget.
+/// A complete request body.
+#[derive(Debug)]
+pub(crate) struct WholeBody {
+    /// The bytes after decompression.
+    pub(crate) content: Bytes,
+    /// The bytes as they were sent, if they were compressed.
+    pub(crate) compressed: Option<Bytes>,
+}
+
+/// Reads a whole body and decompresses it as its headers say, both within the size limit and the memory budget.
 ///
 /// # Errors
 ///
 /// Fails for each reason in [`IncompleteBody`]; the bytes read so far are dropped.
-pub(crate) async fn read(mut body: RequestBody, limit: u64, budget: &ByteBudget) -> Result<Bytes, IncompleteBody> {
+pub(crate) async fn read(
+    mut body: RequestBody,
+    headers: &HeaderMap,
+    limit: u64,
+    budget: &ByteBudget,
+) -> Result<WholeBody, IncompleteBody> {
     if body.size_hint().lower() > limit {
         return Err(IncompleteBody::TooLarge);
     }
@@ -83,7 +106,23 @@ pub(crate) async fn read(mut body: RequestBody, limit: u64, budget: &ByteBudget)
         }
         whole.extend_from_slice(&data);
     }
-    Ok(whole.freeze())
+    let Some(compression) = Compression::of(headers) else {
+        return Ok(WholeBody {
+            content: whole.freeze(),
+            compressed: None,
+        });
+    };
+    let content = compression.decompress(&whole, limit).map_err(|error| match error {
+        DecompressError::TooLarge => IncompleteBody::TooLargeDecompressed,
+        DecompressError::Invalid(coding) => IncompleteBody::InvalidCompression(coding),
+    })?;
+    if !share.take(content.len().saturating_sub(whole.len()) as u64) {
+        return Err(IncompleteBody::OverBudget);
+    }
+    Ok(WholeBody {
+        content: content.into(),
+        compressed: Some(whole.freeze()),
+    })
 }
 
 /// Returns the connection's error that caused an error of a body, if there is one.

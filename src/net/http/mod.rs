@@ -2,6 +2,7 @@
 
 mod answer;
 pub(crate) mod body;
+pub(crate) mod cors;
 pub(crate) mod hop;
 mod request_body;
 pub(crate) mod scope;

@@ -2,20 +2,22 @@
 
 use std::sync::Arc;
 
-use http::{Request, Response, StatusCode, request};
+use http::header::ORIGIN;
+use http::{HeaderValue, Request, Response, StatusCode, request};
 use tower::ServiceExt as _;
 
 use super::proxy_request::{self, ProxyAction};
 use super::route::{Route, RouteOwner, TunnelRoute};
 use crate::admin;
 use crate::attempt::{CompleteRequest, HttpMock, HttpRequest, OperationKind, Responder, TrackedResponse};
+use crate::idempotency;
 use crate::ledger::{Arrival, Fate, Outcome, Reply, secrets};
 use crate::net::capacity::OverLimit;
 use crate::net::ending::Ending;
 use crate::net::http::body::{self, IncompleteBody, ResponseBody};
-use crate::net::http::{HttpConnection, RequestBody, ResponseResult, answer, own, parse_fault_headers};
+use crate::net::http::{HttpConnection, RequestBody, ResponseResult, answer, cors, own, parse_fault_headers};
 use crate::server::SuiteContext;
-use crate::store::AttemptHandle;
+use crate::store::{AttemptHandle, NoRoom};
 
 /// The admin calls that last as long as their client likes. Beyond the connection limit they are refused.
 const WAITING_CALLS: [&str; 2] = ["/_events/stream", "/_expect"];
@@ -90,9 +92,40 @@ async fn dispatch(
     match &route.owner {
         // Boxed, since its future is large and would be copied with every request.
         RouteOwner::Suite => Box::pin(serve_admin(shared, connection, route, head, incoming)).await,
-        RouteOwner::Mock(mock) => attempt(shared, connection, Arc::clone(mock), route, head, incoming).await,
+        RouteOwner::Mock(mock) => {
+            let origin = shared.mocks.origins.of(&head);
+            if cors::is_preflight(&head) && (origin.is_some() || !has_own_preflight(&**mock, &route)) {
+                return Ok(respond_to_preflight(&head, origin));
+            }
+            let mut response = attempt(shared, connection, Arc::clone(mock), route, head, incoming).await?;
+            if let Some(origin) = origin {
+                cors::allow(response.headers_mut(), origin);
+            }
+            Ok(response)
+        }
         RouteOwner::Nobody => Ok(respond_not_found(shared, &route, &head)),
     }
+}
+
+/// Returns whether a provider file has a route that answers `OPTIONS` at this path.
+fn has_own_preflight(mock: &dyn HttpMock, route: &Route) -> bool {
+    let operation = mock.route(&http::Method::OPTIONS, &route.path);
+    operation.kind == OperationKind::Read && !matches!(operation.name, "options" | "deliveries.probe" | "unrecognized")
+}
+
+/// Answers a browser's preflight. It is no attempt, so it is not counted and uses up no fault.
+fn respond_to_preflight(head: &request::Parts, allowed_origin: Option<HeaderValue>) -> Response<ResponseBody> {
+    if let Some(origin) = allowed_origin {
+        return own((StatusCode::NO_CONTENT, cors::grant(&head.headers, origin)));
+    }
+    let origin = head.headers.get(ORIGIN).map(|origin| origin.as_bytes().escape_ascii());
+    let origin = origin.map(|origin| origin.to_string()).unwrap_or_default();
+    let text = format!(
+        "pages of `{origin:.200}` may not call the mocks, only those on localhost; to allow them, start ackdrop with --allow-origin {origin:.200}"
+    );
+    // A browser does not show this body.
+    tracing::info!("refused a preflight: {text}");
+    own(admin::error(StatusCode::FORBIDDEN, text))
 }
 
 /// Hands a request to the admin API. Such a request is no attempt, and no fault applies to it.
@@ -103,8 +136,8 @@ async fn serve_admin(
     mut head: request::Parts,
     incoming: RequestBody,
 ) -> ResponseResult {
-    let body = match body::read(incoming, admin::MAX_BODY_BYTES, &shared.arriving).await {
-        Ok(body) => body,
+    let body = match body::read(incoming, &head.headers, admin::MAX_BODY_BYTES, &shared.arriving).await {
+        Ok(body) => body.content,
         Err(IncompleteBody::Cut) => return Err(connection.end(Ending::Gone)),
         Err(incomplete) => {
             return Ok(own(admin::error(
@@ -164,16 +197,23 @@ async fn attempt(
         peer: connection.peer,
     };
     let base_url = base_url(connection, &head, &route);
-    let handle = match shared.pipeline.store.begin(&route.scope.unwrap_or_default(), arrival) {
-        Ok(handle) => handle,
-        Err(error) => {
-            return Ok(own(admin::error(StatusCode::SERVICE_UNAVAILABLE, error.to_string())));
-        }
+    let (store, scope) = (&shared.pipeline.store, route.scope.unwrap_or_default());
+    let no_room = |error: NoRoom| Ok(own(admin::error(StatusCode::SERVICE_UNAVAILABLE, error.to_string())));
+    // While the memory is full, a request becomes an attempt only if it repeats a live key, and it takes the body to know that.
+    let begun = match store.make_room() {
+        false => Err(arrival),
+        true => match store.begin_anyway(&scope, arrival) {
+            Ok(handle) => Ok(handle),
+            Err(error) => return no_room(error),
+        },
     };
-    let body = match body::read(incoming, shared.limits.http_body, &shared.arriving).await {
-        Ok(body) => body,
-        Err(incomplete) => return turn_away(shared, connection, handle, operation.kind, incomplete),
+    let body = body::read(incoming, &head.headers, shared.limits.http_body, &shared.arriving).await;
+    let (body, begun) = match (body, begun) {
+        (Ok(body), begun) => (body, begun),
+        (Err(incomplete), Ok(handle)) => return turn_away(shared, connection, handle, operation.kind, incomplete),
+        (Err(_), Err(_)) => return no_room(store.refuse_for_memory()),
     };
+    let provider = (body.compressed.and_then(|sent| provider.with_compressed_body(&sent))).unwrap_or(provider);
     let request = HttpRequest {
         operation,
         method: head.method,
@@ -182,7 +222,16 @@ async fn attempt(
         base_url,
         client: connection.peer.address.ip(),
         headers: head.headers,
-        body,
+        body: body.content,
+    };
+    let is_live = |key| store.read(&scope, |tx| idempotency::is_live(tx, &key));
+    let handle = begun.or_else(|arrival| match provider.key(&request).is_some_and(is_live) {
+        true => store.begin_anyway(&scope, arrival),
+        false => Err(store.refuse_for_memory()),
+    });
+    let handle = match handle {
+        Ok(handle) => handle,
+        Err(error) => return no_room(error),
     };
     let complete_request = CompleteRequest {
         request,

@@ -7,6 +7,7 @@ use http::request;
 
 use crate::admin::is_mailpit_path;
 use crate::attempt::HttpMock;
+use crate::faults::merge_slashes;
 use crate::mocks::Mocks;
 use crate::net::http::scope::{credential_scope, header_scope, split_prefix};
 use crate::store::{InvalidScope, Scope};
@@ -29,7 +30,7 @@ pub(crate) struct Route {
     pub(crate) owner: RouteOwner,
     /// The scope that the request names, if any.
     pub(crate) scope: Option<Scope>,
-    /// The path that the owner sees, without the scope's prefix and the provider's name.
+    /// The path that the owner sees, without the scope's prefix, the provider's name and repeated slashes.
     pub(crate) path: String,
     /// The beginning of the paths under which the client stays with this provider and in this scope: `/~alice/NAME`, or nothing.
     pub(crate) base_path: String,
@@ -58,7 +59,7 @@ impl<'m> Router<'m> {
     ///
     /// Fails if the request names an invalid scope.
     pub(crate) fn route(self, head: &request::Parts, tunnel: Option<&TunnelRoute>) -> Result<Route, InvalidScope> {
-        let full_path = head.uri.path();
+        let full_path = &*merge_slashes(head.uri.path());
         let credential = || credential_scope(head, AUTHORIZATION, self.scope_prefixes);
         let fixed = match tunnel {
             Some(tunnel) => Some((Arc::clone(&tunnel.mock), tunnel.scope.clone())),

@@ -66,6 +66,10 @@ async fn serve(
     let stream = match first {
         None => return stream.close(&shared.pipeline.stop).await,
         Some(tls::FIRST_BYTE) => {
+            tokio::select! {
+                () = shared.pipeline.stop.cancelled() => return,
+                () = wait_before_handshake(shared.mocks.tunnel_delay) => {}
+            }
             let config = shared.authority.server_config_for(HTTP_1_ALPN, &target.host);
             match handshake_within(config, stream, time_limit, &shared.context).await {
                 Some(stream) => stream,
@@ -77,6 +81,16 @@ async fn serve(
     match handler {
         TunnelHandler::Mocked(tunnel) => http::serve_in(shared, stream, peer, Some(tunnel)).await,
         TunnelHandler::Relayed(relay, proxy_client) => relay.serve_through(stream, peer, proxy_client).await,
+    }
+}
+
+/// Holds back a client's first TLS message, as the way to a real host would.
+///
+/// Node 24.24 destroys a socket that has unread bytes when a request is assigned to it, and proxy agents send their first message just
+/// before that. The client gives no sign once it has made the check, so only time can keep the reply behind it.
+async fn wait_before_handshake(delay: Duration) {
+    if !delay.is_zero() {
+        tokio::time::sleep(delay).await;
     }
 }
 
@@ -96,7 +110,12 @@ async fn say_established(stream: &mut ClientStream) -> io::Result<()> {
 }
 
 /// Copies bytes in both directions until both have ended, or until no byte has moved for the idle time.
-async fn carry(stream: &mut ClientStream, upstream: &mut Socket, idle: Duration) -> io::Result<()> {
+async fn carry(
+    stream: &mut ClientStream,
+    upstream: &mut Socket,
+    idle: Duration,
+    tunnel_delay: Duration,
+) -> io::Result<()> {
     let last_activity = Mutex::new(Instant::now());
     let (from_client, to_client) = tokio::io::split(stream);
     let (from_upstream, to_upstream) = tokio::io::split(upstream);
@@ -111,8 +130,8 @@ async fn carry(stream: &mut ClientStream, upstream: &mut Socket, idle: Duration)
     };
     let both = async {
         tokio::try_join!(
-            carry_one_way(from_client, to_upstream, &last_activity),
-            carry_one_way(from_upstream, to_client, &last_activity)
+            carry_one_way(from_client, to_upstream, &last_activity, tunnel_delay),
+            carry_one_way(from_upstream, to_client, &last_activity, Duration::ZERO)
         )
     };
     tokio::select! {
@@ -125,6 +144,7 @@ async fn carry_one_way(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
     last_activity: &Mutex<Instant>,
+    mut handshake_delay: Duration,
 ) -> io::Result<()> {
     let mut buffer = vec![0; BUFFER];
     loop {
@@ -132,6 +152,10 @@ async fn carry_one_way(
         *lock(last_activity) = Instant::now();
         if read == 0 {
             return to.shutdown().await;
+        }
+        let delay = std::mem::take(&mut handshake_delay);
+        if buffer[0] == tls::FIRST_BYTE {
+            wait_before_handshake(delay).await;
         }
         let mut remaining = &buffer[..read];
         while !remaining.is_empty() {
@@ -161,7 +185,13 @@ pub(crate) async fn pass_through(
     let mut upstream = Socket::new(upstream);
     let carried = async {
         tokio::time::timeout(shared.limits.idle, say_established(&mut stream)).await??;
-        carry(&mut stream, &mut upstream, shared.limits.idle).await
+        carry(
+            &mut stream,
+            &mut upstream,
+            shared.limits.idle,
+            shared.mocks.tunnel_delay,
+        )
+        .await
     };
     let carried = tokio::select! {
         () = shared.pipeline.stop.cancelled() => return,

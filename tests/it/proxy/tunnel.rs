@@ -1,8 +1,11 @@
 //! CONNECT to a host that the suite plays: all in the tunnel is its provider's.
 
-use crate::support::{App, Call, with};
+use std::sync::Arc;
+use std::time::Duration;
 
-use super::{STRIPE, ask, both, opened, secure};
+use crate::support::{App, Call, Conn, with};
+
+use super::{Recorder, STRIPE, allowing, ask, both, opened, plain, secure};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn requests_follow_one_another_and_all_are_stripes() {
@@ -158,6 +161,30 @@ async fn another_suites_ca_is_not_trusted_and_a_tunnel_holds_no_tunnel() {
             conn.send(&ask(STRIPE).header("authorization", "Bearer sk_test_123").bytes())
                 .await;
             assert_eq!(conn.answer().await.status, 404);
+        },
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_handshake_waits_for_the_tunnel_delay_and_plain_http_does_not() {
+    let host = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let connector = Arc::new(Recorder::to(host.local_addr().unwrap()));
+    with(
+        |b| allowing(b.connector(connector), &["allowed.test"]).tunnel_delay(Duration::from_secs(3600)),
+        async |app: &App| {
+            // A TLS record that is no ClientHello: without the delay, an alert comes at once.
+            let record = b"\x16\x03\x01\x00\x04\x63\x00\x00\x00";
+            let mut mocked = opened(app.connect().await, &ask(STRIPE)).await;
+            let mut allowed = opened(app.connect().await, &ask("allowed.test:443")).await;
+            let mut at_host = Conn::of(host.accept().await.unwrap().0);
+            mocked.send(record).await;
+            allowed.send(record).await;
+            let mut conn = plain(app).await;
+            conn.send(&Call::charge().bytes()).await;
+            assert_eq!(conn.answer().await.status, 200);
+            let watch = Duration::from_millis(200);
+            assert!(mocked.is_silent(watch).await && at_host.is_silent(watch).await);
         },
     )
     .await;

@@ -102,6 +102,14 @@ impl Call {
     }
 }
 
+/// Compresses a body.
+pub(crate) fn gzip(body: &[u8]) -> Vec<u8> {
+    let mut compressed = Vec::new();
+    let mut encoder = flate2::read::GzEncoder::new(body, flate2::Compression::default());
+    std::io::Read::read_to_end(&mut encoder, &mut compressed).unwrap();
+    compressed
+}
+
 /// An HTTP answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Answer {

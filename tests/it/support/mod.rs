@@ -7,5 +7,5 @@ mod smtp;
 
 pub(crate) use app::{App, with, within};
 pub(crate) use conn::{Conn, End, Leave};
-pub(crate) use http::{Answer, Call};
+pub(crate) use http::{Answer, Call, gzip};
 pub(crate) use smtp::{MailTransport, Mailer, mail_text, reply_codes, starttls};

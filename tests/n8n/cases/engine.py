@@ -1,5 +1,7 @@
 """f, g. Traps of n8n's own; the Stripe node and the Stripe Trigger, unmodified."""
 
+import os
+import subprocess
 import time
 from functools import partial
 
@@ -20,6 +22,7 @@ def cases():
     yield 'f', 'n8n: Retry On Fail', 'hang, timeout 1.5 s', hang_of_http
     yield 'g', 'n8n: Stripe node', 'all its operations', every_stripe_operation
     yield 'g', 'n8n: Stripe Trigger', 'signed, doubled, badly signed', stripe_trigger
+    yield 'l', 'n8n: Stripe node', '200 calls on a busy machine', stripe_node_under_load
 
 
 def not_ackdrop(world, path):
@@ -85,6 +88,21 @@ class SlowMail:
             raise Wrong('it was sent again before 600 s')
         expect('mails', self.mails(), 2)
         return '2 mails', 'n8n: success'
+
+
+def stripe_node_under_load(world):
+    """Node drops a tunnel whose handshake is answered before it has given the socket to its request. Busy processors make that likely."""
+    fresh(world)
+    busy = [subprocess.Popen(['timeout', '120', 'sh', '-c', 'while :; do :; done']) for _ in range(os.cpu_count() + 1)]
+    try:
+        says_success(world.post('trap-stripe-customers', names=[f'Customer {n}' for n in range(200)]))
+    finally:
+        for process in busy:
+            process.terminate()
+            process.wait()
+    stripe = world.stats('stripe')['operations']['customers.create']
+    expect('received, answered, duplicates', [stripe[name] for name in ('received', 'answered', 'duplicates')], [200, 200, 0])
+    return '200 customers', 'n8n: success'
 
 
 def every_stripe_operation(world):
