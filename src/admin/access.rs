@@ -32,6 +32,9 @@ const PUBLIC_PATHS: [&str; 7] = [
 /// The files of the page. They are the same for everybody; what the page shows comes from calls that need the token.
 const PAGE_FILES: &str = "/_page/";
 
+/// The header that the page sends with each call. Browsers send `Sec-Fetch-Site` only to localhost and over HTTPS.
+const OWN_PAGE: &str = "x-ackdrop-page";
+
 /// Paths that make the suite send requests. If other machines can reach the suite, these paths need a token.
 const SENDING_PATHS: [&str; 4] = [
     "/_deliver",
@@ -89,7 +92,7 @@ impl AccessPolicy {
                 );
                 return Err(error(StatusCode::UNAUTHORIZED, message));
             }
-            check_site(headers)?;
+            self.check_site(headers)?;
         }
         Ok(())
     }
@@ -119,7 +122,7 @@ impl AccessPolicy {
     fn check_host(&self, headers: &HeaderMap) -> Result<(), AdminError> {
         let host = text(headers, HOST).unwrap_or_default();
         let name = name_of(host);
-        if name.parse::<IpAddr>().is_ok() || (!name.is_empty() && is_local_name(&name)) || self.hosts.contains(&name) {
+        if self.is_own_name(&name) {
             return Ok(());
         }
         let message = format!(
@@ -127,6 +130,40 @@ impl AccessPolicy {
             LOCAL_NAMES.join(", .")
         );
         Err(error(StatusCode::MISDIRECTED_REQUEST, message))
+    }
+
+    /// Returns whether a host name is one that no foreign page can have.
+    fn is_own_name(&self, name: &str) -> bool {
+        name.parse::<IpAddr>().is_ok()
+            || (!name.is_empty() && is_local_name(name))
+            || self.hosts.iter().any(|host| host == name)
+    }
+
+    fn check_site(&self, headers: &HeaderMap) -> Result<(), AdminError> {
+        let site = text(headers, HeaderName::from_static("sec-fetch-site"));
+        if let Some(site) = site.filter(|site| !matches!(*site, "same-origin" | "none")) {
+            let message = format!("changes are not taken from a page of another site (Sec-Fetch-Site: {site})");
+            return Err(error(StatusCode::FORBIDDEN, message));
+        }
+        let Some(origin) = text(headers, ORIGIN) else {
+            return Ok(());
+        };
+        let authority = origin.split_once("://").map(|(_, authority)| authority);
+        let host = text(headers, HOST).unwrap_or_default();
+        if authority.is_some_and(|authority| authority.eq_ignore_ascii_case(host)) {
+            return Ok(());
+        }
+        // A reverse proxy may have replaced `Host`. The page is still our own if the browser says so, or if it sent a header that a page of
+        // another origin can send only after a preflight, which is never granted. Its name is then checked in place of `Host`.
+        let is_own_page = site == Some("same-origin") || headers.contains_key(OWN_PAGE);
+        let message = match authority.map(name_of).filter(|_| is_own_page) {
+            Some(name) if self.is_own_name(&name) => return Ok(()),
+            Some(name) => format!(
+                "changes are not taken from a page of `{origin}`: if that is your reverse proxy, start the suite with --admin-host {name}"
+            ),
+            None => format!("changes are not taken from a page of `{origin}`, which is not this host, `{host}`"),
+        };
+        Err(error(StatusCode::FORBIDDEN, message))
     }
 }
 
@@ -154,23 +191,6 @@ pub(super) async fn guard(State(policy): State<AccessPolicy>, request: Request, 
             response
         }
     }
-}
-
-fn check_site(headers: &HeaderMap) -> Result<(), AdminError> {
-    let site = text(headers, HeaderName::from_static("sec-fetch-site"));
-    if let Some(site) = site.filter(|site| !matches!(*site, "same-origin" | "none")) {
-        let message = format!("changes are not taken from a page of another site (Sec-Fetch-Site: {site})");
-        return Err(error(StatusCode::FORBIDDEN, message));
-    }
-    if let Some(origin) = text(headers, ORIGIN) {
-        let authority = origin.split_once("://").map(|(_, authority)| authority);
-        let host = text(headers, HOST).unwrap_or_default();
-        if !authority.is_some_and(|authority| authority.eq_ignore_ascii_case(host)) {
-            let message = format!("changes are not taken from a page of `{origin}`, which is not this host, `{host}`");
-            return Err(error(StatusCode::FORBIDDEN, message));
-        }
-    }
-    Ok(())
 }
 
 /// Returns whether a path needs no token and is served under any host name.
@@ -288,6 +308,28 @@ mod tests {
             ("origin", "https://evil.example"),
         ] {
             assert_eq!(with(name, value), Some(StatusCode::FORBIDDEN), "{name}: {value}");
+        }
+    }
+
+    #[test]
+    fn behind_a_proxy_that_replaces_the_host_only_the_own_page_changes_something() {
+        let guard = AccessPolicy::new(None, &["mock.example.com".to_owned()]);
+        for proof in [
+            ("sec-fetch-site", "same-origin"),
+            ("x-ackdrop-page", "1"),
+            ("accept", "*/*"),
+        ] {
+            for (origin, is_own_name) in [
+                ("http://localhost:8000", true),
+                ("http://devbox", true),
+                ("https://mock.example.com", true),
+                ("http://rebound.example.com", false),
+                ("null", false),
+            ] {
+                let headers = [("host", "127.0.0.1:8080"), ("origin", origin), proof];
+                let is_taken = status(&guard, &Method::POST, "/_reset", &headers).is_none();
+                assert_eq!(is_taken, is_own_name && proof.0 != "accept", "{origin} {proof:?}");
+            }
         }
     }
 

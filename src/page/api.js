@@ -1,14 +1,19 @@
 // Calls of the admin API. A page at /~alice/ speaks for the scope `alice` alone.
 
-const prefix = location.pathname.match(/^\/~[^/]+/)?.[0] ?? '';
+const [, before, named] = location.pathname.match(/^(.*?)(?:\/~([^/]+))?\/*$/);
+
+/** The path that a reverse proxy has put in front of ackdrop's own, such as `/mocks`; empty without one. */
+export const root = before.replace(/^\/+/, '/');
 
 /** The scope that the page shows, or an empty text for all. */
-export const scope = prefix.slice(2);
+export const scope = named ?? '';
+
+const prefix = root + (scope && `/~${scope}`);
 
 /** Returns whether calls carry the admin token. */
 export const hasToken = () => Boolean(sessionStorage.getItem('token'));
 
-const headers = () => (hasToken() ? { authorization: `Bearer ${sessionStorage.getItem('token')}` } : {});
+const headers = () => ({ 'x-ackdrop-page': '1', ...(hasToken() && { authorization: `Bearer ${sessionStorage.getItem('token')}` }) });
 
 async function request(path, options = {}) {
   const response = await fetch(prefix + path, { ...options, headers: headers() });

@@ -1,6 +1,6 @@
 // How to point n8n, an SDK, curl and a mailer here, with the real addresses.
 
-import { scope } from './api.js';
+import { root, scope } from './api.js';
 import { code, h, paint } from './dom.js';
 
 /** Makes the view. */
@@ -25,7 +25,11 @@ function reachable(address) {
 /** Shows what to copy where. */
 export function start(addresses) {
   const smtp = reachable(addresses.smtp);
-  const url = location.origin + (scope && `/~${scope}`);
+  const base = location.origin + root;
+  // A forward proxy and Stripe's SDK for Node take no path, so behind a prefix they need the listener itself.
+  const http = root && reachable(addresses.http);
+  const direct = http ? new URL(`http://${http.host.replace(/^[^[].*:.*/, '[$&]')}:${http.port}`) : location;
+  const url = base + (scope && `/~${scope}`);
   const key = scope ? `sk_test_~${scope}` : 'sk_test_123';
   const user = scope ? `~${scope}` : 'any';
   const part = (title, ...children) => h('section', {}, h('h2', {}, title), children);
@@ -41,7 +45,7 @@ export function start(addresses) {
       h('p', {}, 'HTTP Request node, instead of https://api.stripe.com:'),
       code(`${url}/v1/charges`),
       h('p', {}, 'Stripe node, whose host is fixed: start n8n with'),
-      code(`HTTPS_PROXY=${location.origin}\nNODE_EXTRA_CA_CERTS=ca.pem   # from ${location.origin}/_ca.pem`),
+      code(`HTTPS_PROXY=${direct.origin}\nNODE_EXTRA_CA_CERTS=ca.pem   # from ${base}/_ca.pem`),
       h('p', { class: 'soft' }, 'If n8n runs in Docker and this does not, write host.docker.internal instead of localhost.'),
     ),
     part(
@@ -64,10 +68,10 @@ export function start(addresses) {
       'Stripe’s SDK',
       h('p', {}, 'Node'),
       code(
-        `new Stripe('${key}', {protocol: '${location.protocol.slice(0, -1)}', host: '${location.hostname}', port: ${location.port || (location.protocol === 'https:' ? 443 : 80)}})`,
+        `new Stripe('${key}', {protocol: '${direct.protocol.slice(0, -1)}', host: '${direct.hostname}', port: ${direct.port || (direct.protocol === 'https:' ? 443 : 80)}})`,
       ),
       h('p', {}, 'Python'),
-      code(`stripe.StripeClient('${key}', base_addresses={'api': '${location.origin}'})`),
+      code(`stripe.StripeClient('${key}', base_addresses={'api': '${base}'})`),
     ),
   );
 }

@@ -1,6 +1,6 @@
 // Drills: a workflow runs again and again, one answer is lost each time, and a table fills with how often each thing really happened.
 
-import { get, hasToken, save, scope, send } from './api.js';
+import { get, hasToken, root, save, scope, send } from './api.js';
 import { code, doing, h, paint } from './dom.js';
 import { count } from './words.js';
 
@@ -160,7 +160,7 @@ function table(drill) {
   const names = [...Object.keys(done), ...waiting];
   const faults = Object.keys(FAULTS).filter((fault) => names.some((name) => name.endsWith(`:${fault}`)));
   const now = running(drill) && waiting[0];
-  const report = (name) => !running(drill) && { href: `/_drills/${drill.id}/report#${name.replace(':', '-')}`, target: '_blank' };
+  const report = (name) => !running(drill) && { href: `${root}/_drills/${drill.id}/report#${name.replace(':', '-')}`, target: '_blank' };
   const number = (name) => {
     const cell = done[name];
     if (!cell) return h('div', { class: name === now ? 'n now' : 'n' }, name === now && h('small', {}, 'trying …'));
@@ -212,7 +212,7 @@ function findings({ id, result }) {
       { class: 'hints' },
       reasons.map(({ call, why, change }) => h('li', {}, h('strong', {}, calls[call - 1].name), why, ' ', h('b', {}, change))),
     ),
-    h('p', {}, h('a', { href: `/_drills/${id}/report`, target: '_blank' }, 'Open the report'), ', which shows each run call by call. It is one file, to keep or to send.'),
+    h('p', {}, h('a', { href: `${root}/_drills/${id}/report`, target: '_blank' }, 'Open the report'), ', which shows each run call by call. It is one file, to keep or to send.'),
     example && h('p', { class: 'repeat' }, 'Run one of them again, in a terminal:', code(example.repeat)),
   ].filter(Boolean);
 }

@@ -1,6 +1,6 @@
 // The inbox. A mail is shown as its reader would see it, in a frame where nothing runs and nothing is fetched.
 
-import { get, getBlob, save } from './api.js';
+import { get, getBlob, root, save } from './api.js';
 import { code, doing, h, paint } from './dom.js';
 import { virtualList } from './list.js';
 import { clock, size } from './words.js';
@@ -163,7 +163,7 @@ function frame(mail) {
     const inner = target.contentDocument?.querySelector('iframe');
     if (inner) inner.srcdoc = `<!doctype html>${parsed.documentElement.outerHTML}`;
   };
-  return h('iframe', { class: 'html', src: '/_page/mail-frame.html', title: 'Mail', onload: fill });
+  return h('iframe', { class: 'html', src: `${root}/_page/mail-frame.html`, title: 'Mail', onload: fill });
 }
 
 /** Puts an image that came with the mail into its HTML, which can load nothing. */

@@ -1,6 +1,6 @@
 // The frame of the page: which view is open, and what all views know.
 
-import { follow, get, scope } from './api.js';
+import { follow, get, root, scope } from './api.js';
 import { h, paint, say } from './dom.js';
 import { calls } from './calls.js';
 import { connect } from './connect.js';
@@ -68,7 +68,7 @@ function showFrame(scopes, addresses, version) {
 
 document.querySelector('.scope select').addEventListener('change', (event) => {
   const chosen = event.target.value;
-  location.href = `/${chosen ? `~${chosen}/` : ''}${location.hash.split('/')[0]}`;
+  location.href = `${root}/${chosen ? `~${chosen}/` : ''}${location.hash.split('/')[0]}`;
 });
 window.addEventListener('hashchange', open);
 document.addEventListener('changed', refresh);

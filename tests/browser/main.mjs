@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import net from 'node:net';
-import { check, finish, shell, workflow } from './suite.mjs';
+import { check, finish, shell, site, workflow } from './suite.mjs';
 
 const axe = readFileSync(new URL('../node_modules/axe-core/axe.min.js', import.meta.url), 'utf8');
 const VIEWS = ['', 'calls', 'mail', 'drills', 'connect'];
@@ -335,6 +335,65 @@ await check('with an admin token the page asks for it', { flags: ['--admin-token
   assert.equal((await saved).suggestedFilename(), 'drill.html');
   // The browser reports each 401.
   problems.length = 0;
+});
+
+for (const proxyHost of ['localhost', 'devbox']) {
+  await check(`all views work behind nginx at ${proxyHost}, under a path prefix`, { proxyHost }, async (suite) => {
+    const { page, url, http, mail, post } = suite;
+    await see(page, `curl ${url}/v1/charges`);
+    await see(page, new RegExp(`HTTPS_PROXY=http://${proxyHost}:${http.split(':').pop()}\\s`));
+    // The stream of events is not held back.
+    const heard = page.evaluate(async () => {
+      const { follow } = await import('./_page/api.js');
+      let changes = 0;
+      await new Promise((resolve) => follow(() => ++changes > 1 && resolve(), () => (document.title = 'following')));
+    });
+    await page.waitForFunction(() => document.title === 'following');
+    const lose = { name: 'Lose the next answer of Mail', exact: true };
+    await page.getByRole('switch', lose).click();
+    await page.getByRole('switch', { ...lose, checked: true }).waitFor();
+    const html = { headers: ['Content-Type: text/html'], body: '<h1>Paid</h1>' };
+    assert.equal(await mail(html), '');
+    await mail(html);
+    await heard;
+    await see(page, 'The second repeats the first.');
+    await page.getByRole('link', { name: 'Calls', exact: true }).click();
+    await page.locator('.list a').first().click();
+    await page.getByRole('link', { name: 'Read the mail' }).click();
+    await page.frameLocator('.html').frameLocator('iframe').getByRole('heading', { name: 'Paid' }).waitFor();
+
+    await post('/~alice/hooks/paid', {});
+    await page.getByRole('link', { name: 'Drills', exact: true }).click();
+    await page.locator('.scope select').selectOption('alice');
+    await page.waitForURL(`${url}/~alice/#drills`);
+    await drill(page, await workflow(async (event) => ((await post('/~alice/hooks/paid', event).catch(() => ({}))).ok ? 200 : 500)));
+    const report = page.getByRole('link', { name: 'Open the report' });
+    await report.waitFor({ timeout: 60_000 });
+    const opened = page.waitForEvent('popup');
+    await report.click();
+    await (await opened).getByRole('heading', { name: /twice/ }).first().waitFor();
+    await page.locator('.scope select').selectOption('');
+    await page.waitForURL(`${url}/#drills`);
+  });
+}
+
+await check('a page on another loopback origin calls Stripe, and not the admin API', {}, async ({ page, url, get }) => {
+  const app = await page.context().newPage();
+  await app.goto(await site());
+  const seen = await app.evaluate(async (url) => {
+    const headers = { authorization: 'Bearer sk_test_123', 'idempotency-key': 'k' };
+    const customer = await fetch(`${url}/v1/customers`, { method: 'POST', headers, body: new URLSearchParams({ name: 'Ida' }) });
+    const refused = (path, options) => fetch(url + path, options).then(() => 'allowed', () => 'refused');
+    return [
+      (await customer.json()).name,
+      customer.headers.get('idempotency-key'),
+      await refused('/_stats'),
+      await refused('/_reset', { method: 'POST', headers: { 'x-ackdrop-page': '1' } }),
+    ];
+  }, url);
+  assert.deepEqual(seen, ['Ida', 'k', 'refused', 'refused']);
+  const { total } = await get('/_stats');
+  assert.deepEqual([total.received, total.accepted], [1, 1]);
 });
 
 await check('100,000 calls scroll smoothly', {}, async ({ page, smtp, url }) => {

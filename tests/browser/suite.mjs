@@ -2,14 +2,18 @@
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import net from 'node:net';
+import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { chromium } from 'playwright-core';
 
 const [binary, browserPath] = process.argv.slice(2);
-const browser = await chromium.launch({ executablePath: browserPath, args: ['--no-sandbox'] });
+// A name for this machine that is not `localhost`: a browser sends it no `Sec-Fetch-Site`.
+const browser = await chromium.launch({ executablePath: browserPath, args: ['--no-sandbox', '--host-resolver-rules=MAP devbox 127.0.0.1'] });
 
 /** Starts ackdrop on free ports. */
 async function start(flags) {
@@ -24,9 +28,30 @@ async function start(flags) {
   throw new Error('ackdrop did not start');
 }
 
+/** Starts nginx with its default settings in front of an address, under /mocks/. */
+async function reverseProxy(upstream) {
+  const probe = net.createServer().listen(0, '127.0.0.1');
+  await once(probe, 'listening');
+  const { port } = probe.address();
+  await once(probe.close(), 'close');
+  const folder = mkdtempSync(`${tmpdir()}/ackdrop-nginx.`);
+  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${folder};`).join(' ');
+  const server = `server { listen 127.0.0.1:${port}; location /mocks/ { proxy_pass http://${upstream}/; } }`;
+  writeFileSync(`${folder}/nginx.conf`, `daemon off; master_process off; pid ${folder}/pid; events {} http { access_log off; ${paths} ${server} }`);
+  const child = spawn('nginx', ['-e', 'stderr', '-c', `${folder}/nginx.conf`], { stdio: ['ignore', 'ignore', 'inherit'] });
+  child.on('close', () => rmSync(folder, { recursive: true }));
+  while (!(await fetch(`http://127.0.0.1:${port}/mocks/_ready`).catch(() => ({}))).ok) {
+    assert.equal(child.exitCode, null, 'nginx ended');
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+  return { child, port };
+}
+
 /** Runs a test with an ackdrop and a page of its own. The page may ask this ackdrop alone, and nothing on it may fail. */
 export async function withPage(options, test) {
   const { child, http, smtp } = await start(options.flags ?? []);
+  const proxy = options.proxyHost && (await reverseProxy(http));
+  const url = proxy ? `http://${options.proxyHost}:${proxy.port}/mocks` : `http://${http}`;
   const context = await browser.newContext({ viewport: { width: 1280, height: 860 }, ...options.context });
   const problems = [];
   try {
@@ -35,7 +60,7 @@ export async function withPage(options, test) {
     page.on(
       'request',
       (request) =>
-        request.url().startsWith(`http://${http}/`) ||
+        `${request.url()}/`.startsWith(`${url}/`) ||
         /^(blob|about):/.test(request.url()) ||
         problems.push(`asked for ${request.url()}`),
     );
@@ -47,7 +72,7 @@ export async function withPage(options, test) {
       http,
       smtp,
       problems,
-      url: `http://${http}`,
+      url,
       post: (path, body, headers = {}) =>
         fetch(`http://${http}${path}`, {
           method: 'POST',
@@ -70,6 +95,7 @@ export async function withPage(options, test) {
     throw error;
   } finally {
     child.kill();
+    proxy?.child.kill();
     await context.close();
   }
 }
@@ -82,6 +108,13 @@ export async function workflow(work) {
   });
   await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
   return `http://127.0.0.1:${server.address().port}/order`;
+}
+
+/** Serves an empty page on loopback, and returns its URL. */
+export async function site() {
+  const server = http.createServer((_, response) => response.writeHead(200, { 'content-type': 'text/html' }).end('<title>Shop</title>'));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return `http://localhost:${server.address().port}/`;
 }
 
 /** Runs a command line, as a person would who has installed ackdrop. */

@@ -52,11 +52,12 @@ async fn browsers_get_a_page_that_loads_nothing_from_elsewhere_and_others_get_te
             let text = page.text();
             let files = text
                 .split('"')
-                .filter(|value| value.starts_with('/') && value.contains('.'));
+                .filter(|value| value.starts_with("_page/") || value.ends_with(".ico"));
             let files: Vec<_> = files.collect();
-            assert!(files.contains(&"/_page/main.js"), "{files:?}");
+            assert!(files.contains(&"_page/main.js"), "{files:?}");
+            assert!(!text.contains("=\"/"), "a path prefix would be lost");
             for file in files {
-                assert_eq!(app.call(Call::get(file)).await.status, 200, "{file}");
+                assert_eq!(app.call(Call::get(&format!("/{file}"))).await.status, 200, "{file}");
             }
             assert_eq!(app.call(Call::get("/_page/nothing.js")).await.status, 404);
             let text = app.call(Call::get("/").header("accept", "*/*")).await;
