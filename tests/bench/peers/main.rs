@@ -84,6 +84,8 @@ const PEERS: [Peer; 5] = [
 ];
 
 const BARE: &str = "bare axum";
+/// Another build of ackdrop, which the variable `BENCH_BASELINE` names.
+const BASELINE: &str = "baseline";
 
 /// How ackdrop's rate should compare: the work, the other server, and the lowest ratio.
 const RATE_GOALS: [(&str, &str, f64); 7] = [
@@ -111,30 +113,41 @@ async fn main() -> Result<(), Box<dyn Error>> {
         command
     };
     let bare = Server::that_prints_its_address(BARE, &mut bare_command())?;
-    let (relay, mail) = (server::free_address()?, server::free_address()?);
-    let ackdrop = || {
-        let mut command = server::ackdrop();
+    let serve = |mut command: Command, [relay, mail]: [SocketAddr; 2]| {
         command.args(["serve", "--http", "127.0.0.1:0", "--https", "off", "--smtps", "off"]);
         command.arg(format!("--smtp={mail}"));
         command.arg(format!("--relay=api={relay},http://{}", bare.address));
         command
     };
+    let ports = [server::free_address()?, server::free_address()?];
+    let ackdrop = || serve(server::ackdrop(), ports);
     let idle = [
         ("ackdrop", start_and_memory(&ackdrop)?),
         (BARE, start_and_memory(&bare_command)?),
     ];
     let suite = Server::that_prints_its_address("ackdrop", &mut ackdrop())?;
+    let mut baseline = None;
+    if let Some(program) = std::env::var_os("BENCH_BASELINE") {
+        let ports = [server::free_address()?, server::free_address()?];
+        let server = Server::that_prints_its_address(BASELINE, &mut serve(Command::new(program), ports))?;
+        baseline = Some((server, ports));
+    }
     let peers: Vec<_> = PEERS
         .iter()
         .filter_map(|peer| Some((peer, peer.start(bare.address)?)))
         .collect();
     let case = |work, server, to| Case { work, server, to };
-    let mut cases = vec![
-        case(CHARGE, &suite, suite.address),
-        case(WEBHOOK, &suite, suite.address),
-        case(RELAY, &suite, relay),
-        case(MAIL, &suite, mail),
-    ];
+    let mut cases = Vec::new();
+    let baseline = baseline.as_ref().map(|(server, ports)| (server, *ports));
+    for (build, [relay, mail]) in [(&suite, ports)].into_iter().chain(baseline) {
+        let works = [
+            (CHARGE, build.address),
+            (WEBHOOK, build.address),
+            (RELAY, relay),
+            (MAIL, mail),
+        ];
+        cases.extend(works.map(|(work, to)| case(work, build, to)));
+    }
     cases.extend([CHARGE, WEBHOOK, RELAY].map(|work| case(work, &bare, bare.address)));
     cases.extend(
         peers
@@ -178,7 +191,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
         writeln!(out, "| {what} | {figure:.2} | {sign} {goal} | {verdict} |")
     };
     let ratio = |work, other, figure| of(work, suite.name, figure) / of(work, other, figure);
-    for (work, other, goal) in RATE_GOALS {
+    let baseline_goals = [CHARGE, WEBHOOK, RELAY, MAIL].map(|work| (work.0, BASELINE, 0.9));
+    for (work, other, goal) in RATE_GOALS.into_iter().chain(baseline_goals) {
         if results.contains_key(&(work, other)) {
             row(
                 &format!("rate beside {other}: {work}"),
