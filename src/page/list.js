@@ -98,6 +98,8 @@ export function virtualList({ label, load, draw, id, href, empty }) {
     element,
     /** Loads the rows in sight again. Who has scrolled down keeps the rows that he looks at. */
     async refresh() {
+      // Another view has been opened meanwhile, and a list outside the document has no row height.
+      if (!element.isConnected) return;
       const mine = ++epoch;
       const [from, to] = inSight();
       const numbers = new Set([0, Math.floor(from / PAGE), Math.floor(Math.max(to - 1, 0) / PAGE)]);
