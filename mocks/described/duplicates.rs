@@ -5,8 +5,7 @@ use minijinja::Value;
 use super::word::Pointer;
 use super::{DescribedCall, DescribedProvider};
 use crate::attempt::{HttpRequest, Mail};
-use crate::fingerprint::http::{self, Body};
-use crate::fingerprint::{FieldPath, email, hash};
+use crate::fingerprint::{FieldPath, email, hash, http};
 use crate::ledger::{Correlation, Hash};
 
 impl DescribedProvider {
@@ -63,30 +62,31 @@ impl DescribedProvider {
         emails: &[Mail],
     ) -> Vec<Hash> {
         let places = self.description.mail.as_ref().expect("only these send emails");
-        let bytes = email::without_content_ids(&request.body, parsed);
-        let body = Body::new(&request.headers, &bytes);
+        let body = request.content();
+        let values = |item: &Value| minijinja::context! { item, ..call.values.clone() };
+        let are_plain = call.items.iter().all(|item| places.has_plain_recipients(&values(item)));
+        let omitted = |root| places.omitted_fields(root, are_plain);
         let each = call.route.and_then(|route| self.description.route(route).each.as_ref());
         let each = each.filter(|each| parsed.pointer(&each.0).is_some_and(serde_json::Value::is_array));
         let each = each.map(Pointer::path);
         let items = each.as_ref().and_then(|each| body.elements(each));
 
-        let in_item = places.omitted_fields("item");
-        let mut in_body = places.omitted_fields("body");
+        let in_item = omitted("item");
+        let mut in_body = omitted("body");
         in_body.extend(self.key_field());
         in_body.extend(each.clone().map_or_else(|| in_item.clone(), |each| vec![each]));
         // A batch that is the whole body has nothing besides its items.
-        let shared = (each != Some(FieldPath::new())).then(|| body.hash_without(&in_body));
-        let query = http::query(&request.query, &places.omitted_fields("query"));
+        let shared = (each != Some(FieldPath::new())).then(|| email::api_request(body, &in_body));
+        let query = http::query(&request.query, &omitted("query"));
         let path = call.values.get_attr("path").unwrap_or_default().to_string();
 
         let hash_email = |(index, (email, item)): (usize, (&Mail, &Value))| {
             let own = match items.as_ref().and_then(|items| items.get(index)) {
-                Some(item) => Some(item.hash_without(&in_item)),
+                Some(item) => Some(email::api_request(*item, &in_item)),
                 // The values of a form's field.
                 None => each.is_some().then(|| hash([item.to_string().as_bytes()])),
             };
-            let values = minijinja::context! { item, ..call.values.clone() };
-            let raw = places.is_raw(&values).then(|| email.fingerprint());
+            let raw = places.is_raw(&values(item)).then(|| email.fingerprint());
             let contents = [shared, own, raw];
             let contents = contents.iter().flatten().map(Hash::as_slice);
             hash([path.as_bytes(), &query].into_iter().chain(contents))

@@ -32,14 +32,19 @@ pub(super) struct MailPlaces {
 }
 
 impl MailPlaces {
-    /// Lists the fields below `root` that are not compared as they were sent: the recipients, and the whole email in base64.
-    pub(super) fn omitted_fields(&self, root: &str) -> Vec<FieldPath> {
-        let places = [Some(&self.to), self.cc.as_ref(), self.bcc.as_ref(), self.raw.as_ref()];
-        places
-            .into_iter()
-            .flatten()
-            .flat_map(|place| place.fields_of(root))
-            .collect()
+    /// Lists the fields below `root` that are not compared as they were sent: the whole email in base64, and the recipients if wanted.
+    pub(super) fn omitted_fields(&self, root: &str, with_recipients: bool) -> Vec<FieldPath> {
+        let places = self.recipients().filter(|_| with_recipients).chain(&self.raw);
+        places.flat_map(|place| place.fields_of(root)).collect()
+    }
+
+    /// Returns whether the fields of the recipients hold nothing but addresses and names, such as no template data.
+    pub(super) fn has_plain_recipients(&self, values: &Value) -> bool {
+        self.recipients().all(|place| is_only_addresses(&place.value(values)))
+    }
+
+    fn recipients(&self) -> impl Iterator<Item = &Expression> {
+        std::iter::once(&self.to).chain(&self.cc).chain(&self.bcc)
     }
 
     /// Returns whether a request brings a whole email.
@@ -73,6 +78,19 @@ impl MailPlaces {
             mail.envelope.recipients = composed.envelope.recipients;
         }
         mail
+    }
+}
+
+fn is_only_addresses(value: &Value) -> bool {
+    let mut inner = value.try_iter().into_iter().flatten();
+    match (value.kind(), value.as_str()) {
+        _ if !is_present(value) => true,
+        (_, Some(text)) => text.contains('@') && !text.starts_with('{'),
+        (ValueKind::Map, _) => inner.all(|name| {
+            name.as_str() == Some("name") || value.get_item(&name).is_ok_and(|field| is_only_addresses(&field))
+        }),
+        (ValueKind::Seq | ValueKind::Iterable, _) => inner.all(|one| is_only_addresses(&one)),
+        _ => false,
     }
 }
 

@@ -9,6 +9,7 @@ use sha2::{Digest, Sha256};
 
 use crate::attempt::mail::header;
 use crate::attempt::mail::parts::{Part, Parts, PartsError};
+use crate::mime::charset;
 
 /// The largest number of attachments in a list.
 const MOST_ATTACHMENTS: usize = 1_000;
@@ -98,7 +99,8 @@ impl ParsedMail {
     }
 
     fn parse(header: &[u8]) -> Self {
-        let Some(message) = MessageParser::default().parse_headers(header) else {
+        let readable = charset::with_standard_names(header);
+        let Some(message) = MessageParser::default().parse_headers(&*readable) else {
             return Self::default();
         };
         Self {

@@ -1,30 +1,48 @@
 //! The fingerprint of an email. Emails are judged by recipient: one is a duplicate if any of its recipients already has it.
 
-use std::borrow::Cow;
+use std::collections::BTreeMap;
 
-use memchr::memmem;
-use serde_json::Value;
+use serde_json::value::RawValue;
 
-use super::hash;
-use super::parts::{self, ContentIds};
+use super::http::Body;
+use super::parts::{self, ContentIds, Message};
+use super::{FieldPath, hash};
 use crate::ledger::{Correlation, Hash};
 use crate::mime::parts::Parts;
 use crate::mime::{header, strict};
 
-/// The highest number of Content-IDs in a request to an email API that are left out. Each costs a pass over the body.
-const MAX_CONTENT_IDS: usize = 100;
+/// The deepest nesting of attached emails that are decoded.
+const MAX_DEPTH: usize = 3;
+/// The names of the list of attachments in email APIs.
+const ATTACHMENTS: [&str; 3] = ["attachments", "Attachments", "attachment"];
+/// The names of an attachment's Content-ID there.
+const CONTENT_IDS: [&str; 3] = ["content_id", "contentId", "ContentID"];
 
 /// Hashes what an email says: its `From`, its subject and its parts. No other header is compared.
 ///
 /// An email without a header, or with an endless one, is hashed as a whole. If its parts cannot be separated, all bytes after the header
 /// are hashed.
 pub(crate) fn content(email: &[u8]) -> Hash {
+    content_within(email, MAX_DEPTH)
+}
+
+/// Hashes an email that is attached to another. It has no envelope, so the recipients in its header are compared too.
+pub(super) fn attached(email: &[u8], depth_left: usize) -> Hash {
+    let head = &email[..header::length(email)];
+    let [to, cc] = ["to", "cc"].map(|name| text(head, name, |people| people));
+    hash([&content_within(email, depth_left)[..], &to, &cc])
+}
+
+fn content_within(email: &[u8], depth_left: usize) -> Hash {
     let (head, body) = email.split_at(header::length(email));
     if head.len() > header::MAX_HEADER_BYTES || header::fields(head).next().is_none() {
         return hash([email]);
     }
     let parts: Result<Vec<_>, _> = Parts::of(email).collect();
-    let parts = parts.map_or_else(|_| hash([body]), |parts| parts::all(&parts));
+    let parts = parts.map_or_else(
+        |_| hash([body]),
+        |parts| parts::all(&parts, Message::Email { depth_left }),
+    );
     let from = text(head, "from", |from| {
         address(&from.replace(['<', '>', '"'], " ").replace('\\', ""))
     });
@@ -51,50 +69,34 @@ pub(crate) fn by_recipient<'r>(
     })
 }
 
-/// Returns the JSON of a request to an email API, with each attachment's Content-ID replaced by a hash of its other fields. `parsed` is
-/// the same JSON as a value.
-pub(crate) fn without_content_ids<'b>(json: &'b [u8], parsed: &Value) -> Cow<'b, [u8]> {
-    let mut ids = ContentIds::default();
-    collect_content_ids(parsed, &mut ids);
-    let mut json = parts::resolve_references(json.into(), &ids);
-    for (id, hash) in ids {
-        let (quoted, reference) = ([b"\"", id, b"\""].concat(), parts::reference(&hash));
-        let (mut replaced, mut copied) = (Vec::with_capacity(json.len()), 0);
-        for at in memmem::find_iter(&json, &quoted) {
-            replaced.extend_from_slice(&json[copied..=at]);
-            replaced.extend_from_slice(reference.as_bytes());
-            copied = at + quoted.len() - 1;
-        }
-        replaced.extend_from_slice(&json[copied..]);
-        json = replaced.into();
-    }
-    json
+/// Hashes a request to an email API, or one email of its batch, without the omitted fields. As in MIME, the order of the attachments and
+/// their Content-IDs make no difference.
+pub(crate) fn api_request(body: Body<'_>, omitted: &[FieldPath]) -> Hash {
+    let path = |name: &str| vec![name.to_owned()];
+    let found = ATTACHMENTS
+        .iter()
+        .find_map(|name| Some((path(name), body.elements(&path(name))?)));
+    let Some((list, attachments)) = found else {
+        return hash([&body.hash_without(omitted)[..]]);
+    };
+    let id_fields = CONTENT_IDS.map(path);
+    let mut files: Vec<_> = (attachments.iter())
+        .map(|file| (file.hash_without(&id_fields), content_id(file.bytes)))
+        .collect();
+    files.sort_unstable();
+    let ids = files
+        .iter()
+        .filter_map(|(file, id)| Some((id.as_ref()?.as_bytes(), *file)));
+    let bytes = parts::resolve_references(body.bytes.into(), &ids.collect::<ContentIds<'_>>());
+    let rest = Body { bytes: &bytes, ..body }.hash_without(&[omitted, &[list]].concat());
+    hash([&rest[..]].into_iter().chain(files.iter().map(|(file, _)| &file[..])))
 }
 
-/// Finds the fields `content_id`, `contentId` and `ContentID`.
-fn collect_content_ids<'v>(value: &'v Value, ids: &mut ContentIds<'v>) {
-    match value {
-        Value::Array(items) => items.iter().for_each(|item| collect_content_ids(item, ids)),
-        Value::Object(members) => {
-            let is_id = |name: &str| {
-                ["content_id", "contentid"]
-                    .iter()
-                    .any(|id| name.eq_ignore_ascii_case(id))
-            };
-            let found = members.iter().find(|(name, _)| is_id(name));
-            let Some(sent) = found.and_then(|(_, id)| id.as_str()) else {
-                return members.values().for_each(|member| collect_content_ids(member, ids));
-            };
-            let id = sent.strip_prefix("cid:").unwrap_or(sent);
-            let others = members.values().filter_map(Value::as_str).filter(|text| *text != sent);
-            let mut others: Vec<_> = others.map(str::as_bytes).collect();
-            others.sort_unstable();
-            if !id.is_empty() && ids.len() < MAX_CONTENT_IDS {
-                ids.insert(id.as_bytes(), hash(others));
-            }
-        }
-        _ => {}
-    }
+/// Returns the Content-ID in the JSON of an attachment.
+fn content_id(attachment: &[u8]) -> Option<String> {
+    let fields: BTreeMap<String, &RawValue> = serde_json::from_slice(attachment).ok()?;
+    let id: String = serde_json::from_str(CONTENT_IDS.iter().find_map(|name| fields.get(*name))?.get()).ok()?;
+    Some(id.trim_start_matches("cid:").trim_matches(['<', '>']).to_owned())
 }
 
 /// Returns a header's value as `normalize` writes its decoded text, with single spaces: folding a long line may change whitespace. A value

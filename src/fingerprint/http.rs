@@ -17,7 +17,11 @@ use crate::mime::parts::Parts;
 
 /// Hashes where a request goes. The provider is a part of it, because all providers of a scope are compared.
 pub(crate) fn target(provider: &str, method: &Method, path: &str, query: &str) -> Hash {
-    let segments = path.trim_start_matches('/').split('/');
+    // Repeated slashes count as one.
+    let segments = path
+        .split('/')
+        .filter(|one| !one.is_empty())
+        .chain(path.ends_with('/').then_some(""));
     let segments: Vec<Cow<'_, [u8]>> = segments.map(|one| percent_decode_str(one).into()).collect();
     let query = self::query(query, &[]);
     let head = [provider.as_bytes(), method.as_str().as_bytes(), &query];
@@ -29,7 +33,7 @@ pub(crate) fn query(query: &str, omitted: &[FieldPath]) -> Hash {
     if query.is_empty() && omitted.is_empty() {
         return Hash::default();
     }
-    form::urlencoded(query.as_bytes(), &slices(omitted)).unwrap_or_else(|| hash([query.as_bytes()]))
+    form::urlencoded(query.as_bytes(), "", &slices(omitted)).unwrap_or_else(|| hash([query.as_bytes()]))
 }
 
 /// Hashes a request, from the hashes of its [`target`] and its body.
@@ -96,21 +100,23 @@ impl<'b> Body<'b> {
             let parts: Result<Vec<_>, _> = Parts::of_body(self.content_type, self.bytes)?.collect();
             return Some(match media_type.as_str() {
                 "multipart/form-data" => form::multipart(&parts.ok()?, omitted),
-                _ => parts::all(&parts.ok()?),
+                _ => parts::all(&parts.ok()?, parts::Message::Http),
             });
         }
         let is_json = parts::is_json(&media_type);
         let is_form = media_type == "application/x-www-form-urlencoded";
-        if !is_json && !is_form && !media_type.is_empty() && !media_type.starts_with("text/") {
+        let is_text = media_type.is_empty() || media_type.starts_with("text/") || media_type.ends_with("xml");
+        if !is_json && !is_form && !is_text {
             return None;
         }
-        let text = charset::to_utf8(charset_name(parameters), self.bytes);
+        let charset_name = charset_name(parameters);
+        let text = charset::to_utf8(charset_name, self.bytes);
         let text = text.as_deref().map_or(self.bytes, str::as_bytes);
         // `curl -d` and urllib call every body a form, and `fetch` calls every string plain text.
         let json = (is_json || json::is_document(text)).then(|| json::hash(text, Numbers::ByValue, omitted));
         let is_form = is_form && text.contains(&b'=') && !text.starts_with(b"<") && !text.starts_with(b"{");
         json.flatten()
-            .or_else(|| is_form.then(|| form::urlencoded(text, omitted))?)
+            .or_else(|| is_form.then(|| form::urlencoded(self.bytes, charset_name, omitted))?)
             .or_else(|| Some(hash([text])))
     }
 }

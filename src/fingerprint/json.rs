@@ -100,7 +100,9 @@ impl<'t> Reader<'t> {
             .collect();
         self.expect(b':')?;
         self.value(depth_left, &below)?;
-        if below.iter().any(|path| path.is_empty()) {
+        // An object that had only omitted fields goes with them.
+        let is_emptied = !below.is_empty() && self.canonical[key.end..].strip_prefix(b"{") == Some(&hash_bytes(&[]));
+        if is_emptied || below.iter().any(|path| path.is_empty()) {
             self.canonical.truncate(begin);
         } else {
             let end = self.canonical.len();

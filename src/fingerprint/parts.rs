@@ -1,6 +1,6 @@
 //! The fingerprint of MIME parts, in an email or in a multipart HTTP body.
 //!
-//! Boundaries, transfer encodings, charsets, the line ends of text, Content-IDs and the order of files make no difference.
+//! Boundaries, transfer encodings, Content-IDs and the order of files make no difference. In an email, charsets and line ends make none.
 
 use std::borrow::Cow;
 
@@ -8,39 +8,39 @@ use foldhash::HashMap;
 use memchr::{memchr_iter, memmem};
 use percent_encoding::percent_decode;
 
-use super::hash;
 use super::json::{self, Numbers};
+use super::{email, hash};
 use crate::ledger::Hash;
 use crate::mime::parts::Part;
 use crate::mime::{charset, strict};
 
-/// The detached signatures of S/MIME and PGP. They contain the time of signing, so each try has another.
-const SIGNATURES: [&str; 3] = [
-    "application/pkcs7-signature",
-    "application/x-pkcs7-signature",
-    "application/pgp-signature",
-];
+/// What the parts belong to.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Message {
+    /// An HTTP body, whose bytes arrive as they were written.
+    Http,
+    /// An email, in which so many more levels of attached emails are decoded. Sending it may change the line ends of its text.
+    Email { depth_left: usize },
+}
 
 /// The hashes of the parts that have a Content-ID, by that id.
 pub(super) type ContentIds<'p> = HashMap<&'p [u8], Hash>;
 
 /// Hashes the parts of one message.
-pub(super) fn all(parts: &[Part<'_>]) -> Hash {
+pub(super) fn all(parts: &[Part<'_>], message: Message) -> Hash {
     let no_ids = ContentIds::default();
     let ids = parts
         .iter()
-        .filter_map(|part| Some((part.content_id.as_ref()?.as_bytes(), one(part, &no_ids))));
+        .filter_map(|part| Some((part.content_id.as_ref()?.as_bytes(), one(part, message, &no_ids))));
     let ids: ContentIds<'_> = ids.collect();
     let (mut texts, mut files) = (Vec::new(), Vec::new());
-    for (index, part) in parts.iter().enumerate() {
-        if index > 0 && SIGNATURES.contains(&part.media_type.as_str()) {
-            continue;
-        }
+    // A signature contains the time of signing, so each try has another.
+    for part in parts.iter().filter(|part| !part.is_signature) {
         let is_file = part.is_attached || part.name.is_some() || (part.content_id.is_some() && !is_text(part));
         if is_file {
-            files.push(one(part, &ids));
+            files.push(one(part, message, &ids));
         } else {
-            texts.push((&part.media_type, one(part, &ids)));
+            texts.push((&part.media_type, one(part, message, &ids)));
         }
     }
     // Stable: the pieces of one text keep their order, and its plain and HTML forms may come in any.
@@ -50,13 +50,16 @@ pub(super) fn all(parts: &[Part<'_>]) -> Hash {
     hash(texts.chain(&files).map(Hash::as_slice))
 }
 
-fn one(part: &Part<'_>, ids: &ContentIds<'_>) -> Hash {
+fn one(part: &Part<'_>, message: Message, ids: &ContentIds<'_>) -> Hash {
     // Symfony names an inline image after its Content-ID.
-    let name = part.name.as_deref().filter(|_| part.name != part.content_id);
+    let name = part
+        .name
+        .as_deref()
+        .filter(|_| part.is_attached || part.name != part.content_id);
     let is_body = name.is_none() && !part.is_attached;
-    let name = strict::name(part, name);
     let mut content = strict::content(part);
-    if is_text(part) {
+    let is_email_text = is_text(part) && matches!(message, Message::Email { .. });
+    if is_email_text {
         content = with_unix_line_ends(decoded_text(part, content));
     }
     if is_text(part) || is_body {
@@ -64,16 +67,25 @@ fn one(part: &Part<'_>, ids: &ContentIds<'_>) -> Hash {
     }
     let mut content = &content[..];
     // SMTP adds a line end to a text without one, unless the text is encoded.
-    while let ([rest @ .., b'\n'], true) = (content, is_body && is_text(part)) {
+    while let ([rest @ .., b'\n'], true) = (content, is_body && is_email_text) {
         content = rest;
     }
-    let json = (is_body && is_json(&part.media_type)).then(|| json::hash(content, Numbers::ByValue, &[]));
-    let content = json.flatten().unwrap_or_else(|| hash([content]));
-    hash([part.media_type.as_bytes(), &name, &content])
+    let decoded = match (part.media_type.as_str(), message) {
+        (
+            "message/rfc822",
+            Message::Email {
+                depth_left: depth @ 1..,
+            },
+        ) => Some(email::attached(content, depth - 1)),
+        (media_type, _) if is_body && is_json(media_type) => json::hash(content, Numbers::ByValue, &[]),
+        _ => None,
+    };
+    let content = decoded.unwrap_or_else(|| hash([content]));
+    hash([part.media_type.as_bytes(), &strict::name(part, name), &content])
 }
 
 fn is_text(part: &Part<'_>) -> bool {
-    part.media_type.starts_with("text/") || part.media_type == "message/rfc822"
+    part.media_type.starts_with("text/")
 }
 
 /// Returns whether a media type is JSON, or lines of JSON.
@@ -126,15 +138,10 @@ pub(super) fn resolve_references<'m>(text: Cow<'m, [u8]>, ids: &ContentIds<'_>) 
         let id = &text[colon + 1..scanned];
         if let Some(hash) = ids.get(id).or_else(|| ids.get(&*Cow::from(percent_decode(id)))) {
             resolved.extend_from_slice(&text[copied..=colon]);
-            resolved.extend_from_slice(reference(hash).as_bytes());
+            resolved.extend(format!("{:032x}", u128::from_le_bytes(*hash)).bytes());
             copied = scanned;
         }
     }
     resolved.extend_from_slice(&text[copied..]);
     resolved.into()
-}
-
-/// Returns the text that takes the place of a Content-ID.
-pub(super) fn reference(hash: &Hash) -> String {
-    format!("{:032x}", u128::from_le_bytes(*hash))
 }

@@ -44,6 +44,8 @@ pub struct Part<'m> {
     pub content_id: Option<String>,
     /// Whether the sender marked it as an attachment.
     pub is_attached: bool,
+    /// Whether it is the signature of the part before it (RFC 1847).
+    pub(crate) is_signature: bool,
     /// The transfer encoding, in lower case.
     pub(super) encoding: String,
     boundary: Option<String>,
@@ -61,7 +63,8 @@ impl<'m> Part<'m> {
                 fields.extend_from_slice(&[name.as_bytes(), b": ", &value, b"\r\n"].concat());
             }
         }
-        let message = MessageParser::default().parse_headers(&fields);
+        let readable = charset::with_standard_names(&fields);
+        let message = MessageParser::default().parse_headers(&*readable);
         let message = message.as_ref();
         let kind = message.and_then(|m| m.content_type());
         let (main, sub) = kind.map_or(("text", "plain"), |t| (t.ctype(), t.subtype().unwrap_or("*")));
@@ -78,6 +81,7 @@ impl<'m> Part<'m> {
             is_attached: message
                 .and_then(|m| m.content_disposition())
                 .is_some_and(mail_parser::ContentType::is_attachment),
+            is_signature: false,
             encoding: message
                 .and_then(|m| m.content_transfer_encoding())
                 .unwrap_or_default()
@@ -125,6 +129,8 @@ pub struct Parts<'m> {
     at: Option<usize>,
     /// The boundaries of the open multiparts, the outermost first.
     boundaries: Vec<String>,
+    /// How deep the newest `multipart/signed` stands, counted from 1.
+    signed_depth: Option<usize>,
     found: usize,
     delimiter: memmem::Finder<'static>,
 }
@@ -147,6 +153,7 @@ impl<'m> Parts<'m> {
             content,
             at: Some(0),
             boundaries: Vec::new(),
+            signed_depth: None,
             found: 0,
             delimiter: memmem::Finder::new(b"\n--"),
         }
@@ -243,6 +250,10 @@ impl<'m> Iterator for Parts<'m> {
                 }
                 let level = self.boundaries.len();
                 self.boundaries.push(boundary);
+                self.signed_depth = match part.media_type.as_str() {
+                    "multipart/signed" => Some(level + 1),
+                    _ => self.signed_depth.filter(|depth| *depth <= level),
+                };
                 let delimiter = self.next_delimiter(header_end);
                 if delimiter.as_ref().is_some_and(|d| d.level == level) {
                     self.pass(delimiter);
@@ -251,6 +262,8 @@ impl<'m> Iterator for Parts<'m> {
                 // The boundary never occurs, so the multipart counts as a single part.
                 self.boundaries.pop();
             }
+            part.is_signature =
+                self.signed_depth == Some(self.boundaries.len()) && part.media_type.ends_with("-signature");
             let delimiter = self.next_delimiter(header_end);
             let end = delimiter.as_ref().map_or(self.content.len(), |d| d.begin);
             part.body = &self.content[header_end..end];

@@ -52,7 +52,7 @@ pub(crate) fn words(value: &[u8]) -> Option<String> {
     // Some clients split a character over two words. These are the bytes that wait for the next one.
     let mut pending = Vec::new();
     let (mut rest, mut follows_word) = (value, false);
-    while let Some(begin) = memmem::find(rest, b"=?") {
+    while let Some(begin) = memmem::find_iter(rest, b"=?").find(|at| begins_word(&rest[at + 2..])) {
         let between = &rest[..begin];
         if !follows_word || !between.trim_ascii().is_empty() {
             if !pending.is_empty() {
@@ -65,11 +65,10 @@ pub(crate) fn words(value: &[u8]) -> Option<String> {
         let (encoded, after) = after.split_at(memmem::find(after, b"?=")?);
         let bytes = match encoding {
             b"b" | b"B" => base64(encoded)?,
-            b"q" | b"Q" => {
+            _ => {
                 let spaced = encoded.iter().map(|byte| if *byte == b'_' { b' ' } else { *byte });
                 quoted_printable(&spaced.collect::<Vec<_>>())?
             }
-            _ => return None,
         };
         pending.extend(bytes);
         // A language may follow the charset: `utf-8*en`.
@@ -82,6 +81,14 @@ pub(crate) fn words(value: &[u8]) -> Option<String> {
     }
     text.push_str(str::from_utf8(rest).ok()?);
     pending.is_empty().then_some(text)
+}
+
+/// Returns whether a charset and an encoding follow a `=?`. Without them it is plain text, as in `2+2=?`.
+fn begins_word(after: &[u8]) -> bool {
+    let name = after
+        .iter()
+        .take_while(|byte| byte.is_ascii_graphic() && **byte != b'?');
+    matches!(after[name.count()..], [b'?', b'b' | b'B' | b'q' | b'Q', b'?', ..])
 }
 
 fn base64(text: &[u8]) -> Option<Vec<u8>> {
@@ -125,6 +132,7 @@ mod tests {
     fn encoded_words_are_joined_even_in_the_middle_of_a_character() {
         for (value, text) in [
             ("plain", Some("plain")),
+            ("2+2=? =?utf-8?q?=C3=BC?=", Some("2+2=? ü")),
             ("a =?utf-8?q?b_c?= d", Some("a b c d")),
             ("=?utf-8?q?Gr=C3?= =?UTF-8?B?vMOfZQ?=", Some("Grüße")),
             ("=?iso-8859-1*de?q?=FC?=\t=?utf-8?q?=C3=BC?=", Some("üü")),

@@ -36,8 +36,8 @@ pub(super) static ROUTES: &[Route] = &[
     Route::write("POST /v4/spreadsheets/{id}/values/{range}:clear", "sheets.spreadsheets.values.clear", ROW_EFFECTS, clear_values),
 ];
 
-/// Describes the rows that a call adds below others, but not their place. A client that adds them again counts the rows anew, and so names
-/// another place.
+/// Describes where and how a call adds rows below others, but not their numbers. A client that adds them again counts the rows anew, and so names
+/// other ones.
 pub(super) fn appended_to(call: &GoogleCall) -> Option<String> {
     let range = NamedRange::parse(call.path.get(1)?).ok()?;
     let appends = match call.route?.operation.name {
@@ -45,7 +45,18 @@ pub(super) fn appended_to(call: &GoogleCall) -> Option<String> {
         "sheets.spreadsheets.values.update" => range.is_whole_rows(),
         _ => false,
     };
-    appends.then(|| json!([call.path[0], range.sheet, call.body["majorDimension"] == "COLUMNS"]).to_string())
+    appends.then(|| {
+        let by_columns = call.body["majorDimension"] == "COLUMNS";
+        let first_column = range.columns.within(usize::MAX).start;
+        json!([
+            call.path[0],
+            range.sheet,
+            first_column,
+            by_columns,
+            call.query("valueInputOption")
+        ])
+        .to_string()
+    })
 }
 
 fn get(tx: &mut Tx<'_>, call: &GoogleCall) -> GoogleResult {

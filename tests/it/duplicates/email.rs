@@ -167,8 +167,53 @@ async fn each_email_of_a_batch_is_judged_by_itself() {
             "attachments": [{"content_id": id, "content": image, "filename": "logo.png"}]});
         json("/sendgrid/v3/mail/send", &body)
     };
+    let resend = |more: Value| {
+        let mut body = email("a@x", "1");
+        body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+        json("/resend/emails", &body)
+    };
+    let bulk = |to: &str, data: &str| {
+        let destination = format!(
+            "Destinations.member.1.Destination.ToAddresses.member.1={to}&Destinations.member.1.ReplacementTemplateData={data}"
+        );
+        let form = format!("Action=SendBulkTemplatedEmail&Source=s@x&Template=t&{destination}");
+        post("/ses/", "application/x-www-form-urlencoded", form)
+    };
+    let raw = |mut body: Value| {
+        body["Content"] = json!({"Raw": {"Data": STANDARD.encode("From: s@x\r\nTo: a@x\r\n\r\nt")}});
+        json("/ses/v2/email/outbound-emails", &body)
+    };
+    let mailgun = |id: &str| {
+        let field = |name: &str| format!("Content-Disposition: form-data; name={name}");
+        let (html, image) = (
+            format!("<img src=\"cid:{id}\">"),
+            field(&format!("inline; filename={id}")),
+        );
+        let fields = [
+            (field("from"), "s@x"),
+            (field("to"), "a@x"),
+            (field("html"), &html),
+            (image, "png"),
+        ];
+        post(
+            "/mailgun/v3/x.test/messages",
+            "multipart/form-data; boundary=b",
+            multipart("b", &fields),
+        )
+    };
+    let (one, two) = (
+        json!({"filename": "a", "content": "QQ=="}),
+        json!({"filename": "b", "content": "Qg=="}),
+    );
     #[rustfmt::skip]
     let pairs = [
+        ("the order of attachments", true, resend(json!({"attachments": [one, two]})), resend(json!({"attachments": [two, one]}))),
+        ("data named like a Content-ID", false, resend(json!({"template": {"content_id": "1"}})), resend(json!({"template": {"content_id": "2"}}))),
+        ("nothing, in bulk", true, bulk("a@x", "{1}"), bulk("a@x", "{1}")),
+        ("the data beside a recipient", false, bulk("a@x", "{1}"), bulk("a@x", "{2}")),
+        ("the recipient beside data", false, bulk("a@x", "{1}"), bulk("b@x", "{1}")),
+        ("where the recipient is named", true, raw(json!({})), raw(json!({"Destination": {"ToAddresses": ["a@x"]}}))),
+        ("the name of an inline file", true, mailgun("id1"), mailgun("id2")),
         ("one of them alone", true, batch.clone(), alone("b@x", "2")),
         ("the other's text", false, batch, alone("b@x", "1")),
         ("a new Content-ID", true, sendgrid("a@x", "id1", "QQ=="), sendgrid("a@x", "id2", "QQ==")),
@@ -232,6 +277,63 @@ async fn content_ids_make_no_difference_but_what_they_name_and_the_sender_do() {
             ] {
                 app.reset().await;
                 app.email(&["a@x.test"], &by_lettre(from, ["a@1", "b@1"], images)).await;
+                app.email(&["a@x.test"], &second).await;
+                assert_eq!(app.duplicates(), u64::from(is_same), "{difference}");
+            }
+        },
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn signatures_and_boundaries_inside_an_email_make_no_difference_and_attachments_do() {
+    let email = |kind: &str, boundary: &str, header: &str, content: &[u8]| {
+        let head = format!("Subject: s\r\nContent-Type: multipart/{kind}; boundary={boundary}\r\n\r\n");
+        let parts = [("Content-Type: text/plain", &b"t"[..]), (header, content)];
+        [head.into_bytes(), multipart(boundary, &parts)].concat()
+    };
+    let signature = |kind, content| email(kind, "b", "Content-Type: application/pgp-signature", content);
+    let forwarded = |boundary, content| {
+        let inner = email("alternative", boundary, "Content-Type: text/html", content);
+        email("mixed", "outer", "Content-Type: message/rfc822", &inner)
+    };
+    let file = |name: &str| {
+        let header = format!("Content-ID: <{name}>\r\nContent-Disposition: attachment; filename={name}");
+        email("mixed", "b", &header, b"x")
+    };
+    let pairs = [
+        (
+            "its own signature",
+            true,
+            signature("signed", b"1"),
+            signature("signed", b"2"),
+        ),
+        (
+            "an attached signature",
+            false,
+            signature("mixed", b"1"),
+            signature("mixed", b"2"),
+        ),
+        (
+            "a forwarded boundary",
+            true,
+            forwarded("one", b"1"),
+            forwarded("two", b"1"),
+        ),
+        (
+            "a forwarded text",
+            false,
+            forwarded("one", b"1"),
+            forwarded("one", b"2"),
+        ),
+        ("a name that is also an id", false, file("a.pdf"), file("b.pdf")),
+    ];
+    with(
+        |b| b,
+        async |app: &App| {
+            for (difference, is_same, first, second) in pairs {
+                app.reset().await;
+                app.email(&["a@x.test"], &first).await;
                 app.email(&["a@x.test"], &second).await;
                 assert_eq!(app.duplicates(), u64::from(is_same), "{difference}");
             }

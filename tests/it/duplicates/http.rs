@@ -29,6 +29,7 @@ fn pairs(path: &str) -> Vec<(&'static str, bool, Call, Call)> {
         let file = format!("Content-Type: image/png\r\nContent-ID: <{id}>");
         parts("related", id, &[("Content-Type: application/xop+xml".to_owned(), root.as_bytes()), (file, b"png")])
     };
+    let media = |content: &[u8]| parts("related", "b", &[("Content-Type: text/csv".to_owned(), content)]);
     let compressed = post(path, JSON, gzip(br#"{"a":1}"#)).header("content-encoding", "gzip");
     vec![
         ("spacing and key order", true, json(r#"{"a":1,"b":[{"c":"ü","d":2.50}]}"#), json(r#"{ "b": [{"d": 2.5, "c": "\u00fc"}], "a": 1 }"#)),
@@ -43,6 +44,11 @@ fn pairs(path: &str) -> Vec<(&'static str, bool, Call, Call)> {
         ("the boundary", true, upload("one", "a.pdf", b"\0\xff two"), upload("two", "a.pdf", b"\0\xff two")),
         ("Content-IDs", true, related("id1"), related("id2")),
         ("the charset", true, post(path, "text/plain", "ü"), post(path, "text/plain; charset=ISO-8859-1", *b"\xfc")),
+        ("the charset of XML", true, post(path, "application/xml", "<a>ü</a>"), post(path, "application/xml; charset=latin1", *b"<a>\xfc</a>")),
+        ("the charset of a form", true, form("a=%C3%BC"), post(path, &format!("{FORM}; charset=ISO-8859-1"), "a=%FC")),
+        ("a doubled slash", true, json("{}"), post(&path.replace('/', "//"), JSON, "{}")),
+        ("the line ends of an upload", false, media(b"a\nb\n"), media(b"a\r\nb")),
+        ("a text in brackets", false, form("a=[1.10]"), form("a=[1.1]")),
         ("digits past a float", false, json(r#"{"a":0.1}"#), json(r#"{"a":0.10000000000000000001}"#)),
         ("a long id", false, json(r#"{"id":18446744073709551616}"#), json(r#"{"id":18446744073709551617}"#)),
         ("a number and a string", false, json(r#"{"a":1}"#), json(r#"{"a":"1"}"#)),
@@ -96,6 +102,7 @@ async fn what_only_one_provider_knows() {
     #[rustfmt::skip]
     let pairs = [
         ("a row's place", true, append("Sheet1!A1", r#"{"values":[["a",1]]}"#), append("Sheet1!A7", r#"{"range": "Sheet1!A7", "values": [["a", 1]]}"#)),
+        ("a row's table", false, append("Sheet1!A:B", r#"{"values":[["a"]]}"#), append("Sheet1!F:G", r#"{"values":[["a"]]}"#)),
         ("a row's long number", false, append("Sheet1", r#"{"values":[[18446744073709551616]]}"#), append("Sheet1", r#"{"values":[[18446744073709551617]]}"#)),
         ("a new key in the body", true, payment("try-1", 100), payment("try-2", 100)),
         ("the amount", false, payment("try-1", 100), payment("try-2", 101)),

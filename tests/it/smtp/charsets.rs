@@ -3,13 +3,13 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use encoding_rs::{BIG5, EUC_JP, EUC_KR, GB18030, GBK, ISO_2022_JP, SHIFT_JIS};
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{NON_ALPHANUMERIC, percent_encode, utf8_percent_encode};
 use serde_json::json;
 
 use crate::support::{App, Call, with};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn subject_and_text_are_decoded() {
+async fn subject_text_and_names_are_decoded() {
     with(
         |b| b,
         async |app: &App| {
@@ -20,15 +20,20 @@ async fn subject_and_text_are_decoded() {
                 ("euc-jp", EUC_JP, "見積書"),
                 ("gb2312", GBK, "收据"),
                 ("GB18030", GB18030, "账单"),
+                ("eucgb2312_cn", GBK, "订单"),
                 ("big5", BIG5, "發票"),
+                ("big5_tw", BIG5, "收據"),
                 ("euc-kr", EUC_KR, "영수증"),
                 ("ks_c_5601-1987", EUC_KR, "청구서"),
                 ("cp949", EUC_KR, "견적서"),
             ] {
                 let encoded = STANDARD.encode(charset.encode(word).0);
+                let file = percent_encode(&charset.encode(word).0, NON_ALPHANUMERIC).to_string();
                 let email = format!(
-                    "Subject: =?{name}?B?{encoded}?=\r\nContent-Type: text/plain; charset={name}\r\n\
-                     Content-Transfer-Encoding: base64\r\n\r\n{encoded}\r\n"
+                    "From: =?{name}?B?{encoded}?= <s@x.test>\r\nSubject: =?{name}?B?{encoded}?=\r\n\
+                     Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\nContent-Type: text/plain; charset={name}\r\n\
+                     Content-Transfer-Encoding: base64\r\n\r\n{encoded}\r\n\
+                     --b\r\nContent-Disposition: attachment; filename*={name}''{file}\r\n\r\nx\r\n--b--\r\n"
                 );
                 app.fault(json!({"mode": "refuse", "status": 451, "subject": word, "on": 1}))
                     .await;
@@ -40,6 +45,8 @@ async fn subject_and_text_are_decoded() {
                     (&json!(word), &json!(word)),
                     "{name}"
                 );
+                assert_eq!(shown["From"]["Name"], word, "{name}");
+                assert_eq!(shown["Attachments"][0]["FileName"], word, "{name}");
                 let escaped = utf8_percent_encode(word, NON_ALPHANUMERIC);
                 assert_eq!(app.mails(&format!("?search={escaped}")).await.len(), 1, "{name}");
                 let found = app
