@@ -172,6 +172,14 @@ fn respond_not_found(shared: &SuiteContext, route: &Route, head: &request::Parts
     own(admin::error(StatusCode::NOT_FOUND, text))
 }
 
+/// Whether a request whose head has arrived is an attempt.
+enum Admission {
+    /// It is one.
+    Begun(AttemptHandle),
+    /// The memory is full. The request becomes one only if it repeats a live key, and it takes the body to know that.
+    IfKeyIsLive(Arrival),
+}
+
 /// Serves a request to a provider, from its head to the end of its response.
 async fn attempt(
     shared: &Arc<SuiteContext>,
@@ -199,19 +207,21 @@ async fn attempt(
     let base_url = base_url(connection, &head, &route);
     let (store, scope) = (&shared.pipeline.store, route.scope.unwrap_or_default());
     let no_room = |error: NoRoom| Ok(own(admin::error(StatusCode::SERVICE_UNAVAILABLE, error.to_string())));
-    // While the memory is full, a request becomes an attempt only if it repeats a live key, and it takes the body to know that.
-    let begun = match store.make_room() {
-        false => Err(arrival),
+    let admission = match store.make_room() {
+        false => Admission::IfKeyIsLive(arrival),
         true => match store.begin_anyway(&scope, arrival) {
-            Ok(handle) => Ok(handle),
+            Ok(handle) => Admission::Begun(handle),
             Err(error) => return no_room(error),
         },
     };
-    let body = body::read(incoming, &head.headers, shared.limits.http_body, &shared.arriving).await;
-    let (body, begun) = match (body, begun) {
-        (Ok(body), begun) => (body, begun),
-        (Err(incomplete), Ok(handle)) => return turn_away(shared, connection, handle, operation.kind, incomplete),
-        (Err(_), Err(_)) => return no_room(store.refuse_for_memory()),
+    let body = match body::read(incoming, &head.headers, shared.limits.http_body, &shared.arriving).await {
+        Ok(body) => body,
+        Err(incomplete) => {
+            return match admission {
+                Admission::Begun(handle) => turn_away(shared, connection, handle, operation.kind, incomplete),
+                Admission::IfKeyIsLive(_) => no_room(store.refuse_for_memory()),
+            };
+        }
     };
     let provider = (body.compressed.and_then(|sent| provider.with_compressed_body(&sent))).unwrap_or(provider);
     let request = HttpRequest {
@@ -225,10 +235,13 @@ async fn attempt(
         body: body.content,
     };
     let is_live = |key| store.read(&scope, |tx| idempotency::is_live(tx, &key));
-    let handle = begun.or_else(|arrival| match provider.key(&request).is_some_and(is_live) {
-        true => store.begin_anyway(&scope, arrival),
-        false => Err(store.refuse_for_memory()),
-    });
+    let handle = match admission {
+        Admission::Begun(handle) => Ok(handle),
+        Admission::IfKeyIsLive(arrival) if provider.key(&request).is_some_and(is_live) => {
+            store.begin_anyway(&scope, arrival)
+        }
+        Admission::IfKeyIsLive(_) => Err(store.refuse_for_memory()),
+    };
     let handle = match handle {
         Ok(handle) => handle,
         Err(error) => return no_room(error),
