@@ -27,10 +27,17 @@ pub(crate) fn any(random: &mut Rng, provider: &str, scope: &str) -> Request {
     }
     let count = recipients.len() as u64;
     recipients.sort_unstable();
-    let same = vec![
-        format!("{provider} id {id}"),
-        format!("{provider} to {recipients:?} text {text}"),
-    ];
+    // An email is a duplicate if any of its recipients has it. One who is named twice gets it once.
+    let mut same: Vec<String> = (recipients.iter())
+        .flat_map(|to| {
+            [
+                format!("{provider} to {to} id {id}"),
+                format!("{provider} to {to} text {text}"),
+            ]
+        })
+        .collect();
+    same.sort_unstable();
+    same.dedup();
     if kind == 0 {
         return Request::mail(
             provider,
