@@ -36,8 +36,10 @@ pub(super) fn urlencoded(form: &[u8], charset_name: &str, omitted: &[&[String]])
 
 /// Hashes the parts of `multipart/form-data`. A file is its name and its bytes.
 pub(super) fn multipart(parts: &[Part<'_>], omitted: &[&[String]]) -> Hash {
-    // Mailgun takes the name of a file in the field `inline` as its Content-ID.
-    let is_inline = |part: &Part<'_>| part.field.as_deref() == Some("inline");
+    // Mailgun takes the name of a file in the field `inline` as its Content-ID. In a form without `cid:` URLs, it is just a name.
+    let mut texts = parts.iter().filter(|part| part.name.is_none());
+    let has_references = texts.any(|part| memchr::memmem::find(&strict::content(part), b"cid:").is_some());
+    let is_inline = |part: &Part<'_>| has_references && part.field.as_deref() == Some("inline");
     let ids = parts.iter().filter(|part| is_inline(part));
     let ids = ids.filter_map(|part| Some((part.name.as_ref()?.as_bytes(), hash([&strict::content(part)[..]]))));
     let ids: parts::ContentIds<'_> = ids.collect();

@@ -29,6 +29,7 @@ fn pairs(path: &str) -> Vec<(&'static str, bool, Call, Call)> {
         let file = format!("Content-Type: image/png\r\nContent-ID: <{id}>");
         parts("related", id, &[("Content-Type: application/xop+xml".to_owned(), root.as_bytes()), (file, b"png")])
     };
+    let inline = |name: &str| parts("form-data", "b", &[(format!("{}; filename={name}", field("inline")), b"png")]);
     let media = |content: &[u8]| parts("related", "b", &[("Content-Type: text/csv".to_owned(), content)]);
     let compressed = post(path, JSON, gzip(br#"{"a":1}"#)).header("content-encoding", "gzip");
     vec![
@@ -59,6 +60,7 @@ fn pairs(path: &str) -> Vec<(&'static str, bool, Call, Call)> {
         ("the query", false, query("a=1"), query("a=2")),
         ("a file's bytes", false, upload("one", "a.pdf", b"a\nb"), upload("one", "a.pdf", b"a\r\nb")),
         ("a file's name", false, upload("one", "a.pdf", b"a"), upload("one", "b.pdf", b"a")),
+        ("an inline file's name", false, inline("a.png"), inline("b.png")),
         ("a file that has its boundary", false, upload("one", "a.txt", b"x one"), upload("two", "a.txt", b"x two")),
         ("spacing in text", false, post(path, "text/plain", "a b"), post(path, "text/plain", "a  b")),
     ]
