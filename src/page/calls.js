@@ -11,18 +11,18 @@ const RESULTS = [
   ['all results', {}],
   ['done', { outcome: 'accepted' }],
   ['done again', { repeats: true }],
-  ['answer lost', { fate: 'withheld' }],
-  ['caller had left', { fate: 'lost' }],
+  ['response lost', { fate: 'withheld' }],
+  ['client disconnected', { fate: 'lost' }],
   ['known retry, not done again', { outcome: 'replayed' }],
-  ['refused', { outcome: 'refused' }],
-  ['looked up', { outcome: 'read' }],
+  ['rejected', { outcome: 'refused' }],
+  ['read', { outcome: 'read' }],
   ['never arrived', { outcome: 'failed' }],
 ];
 
 /** Shows a call in a list. */
 export function row(call) {
   const { title, detail } = describe(call);
-  const lost = call.fault && call.fate === 'withheld' ? ' · answer lost, as asked' : '';
+  const lost = call.fault && call.fate === 'withheld' ? ' · response lost, as asked' : '';
   const refused = refusal(call);
   return [
     h('time', { datetime: call.arrived }, clock(call.arrived)),
@@ -131,7 +131,7 @@ function whole(call) {
     h('h2', { class: 'title' }, title, call.duplicate && h('em', {}, ' again')),
     h('p', { class: 'soft' }, detail),
     h('div', { class: 'journey' }, way(call), moments(call)),
-    mail && h('p', {}, h('a', { href: `#mail/${mail.id}` }, 'Read the mail')),
+    mail && h('p', {}, h('a', { href: `#mail/${mail.id}` }, 'Read the email')),
     h('h3', {}, 'What the client got'),
     h('p', {}, got(call)),
     h(
@@ -141,7 +141,7 @@ function whole(call) {
     ),
     h('h3', {}, 'Request'),
     recorded(call.line, call.request),
-    h('h3', {}, call.fate === 'answered' || !call.answer ? 'Answer' : 'Answer of the provider, which the client never got'),
+    h('h3', {}, call.fate === 'answered' || !call.answer ? 'Response' : 'Response, which the client never got'),
     call.answer ? recorded(String(call.answer.status), call.answer) : h('p', { class: 'soft' }, 'None.'),
   ];
 }
@@ -168,8 +168,8 @@ function got(call) {
   const fault = call.fault ?? {};
   const sent = call.bytes.sent;
   if (!call.fate) return 'Nothing yet: it waits.';
-  if (call.fate === 'lost') return 'Nothing: it had left before the answer came.';
-  if (call.fate === 'answered') return `The whole answer${call.answer ? `, ${call.answer.status}` : ''} (${size(sent)}).`;
+  if (call.fate === 'lost') return 'Nothing: it disconnected before the response was sent.';
+  if (call.fate === 'answered') return `The whole response${call.answer ? `, ${call.answer.status}` : ''} (${size(sent)}).`;
   if (fault.mode === 'error-after-commit') return `An error that hides what was done (${size(sent)}).`;
   const how = {
     close: 'its connection was closed',

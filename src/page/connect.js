@@ -57,8 +57,8 @@ export function start(addresses) {
     ),
     smtp &&
       part(
-        'A mailer',
-        h('p', {}, 'Any mail library or program, without TLS and without a login:'),
+        'Email',
+        h('p', {}, 'Any SMTP library or program, without TLS and without a login:'),
         code(`smtp://${scope ? `${user}:any@` : ''}${smtp.host}:${smtp.port}`),
         code(
           `curl smtp://${smtp.host}:${smtp.port} ${scope ? `-u ${user}:any ` : ''}--mail-from a@example.com --mail-rcpt b@example.com -T receipt.txt`,

@@ -8,23 +8,23 @@ const LOSE = { mode: 'drop-after-commit' };
 
 /** The faults that a person chooses from: what happens, and the rule for it. */
 const FAULTS = [
-  ['it is done, and the caller waits in vain', { mode: 'drop-after-commit', how: 'hang' }],
-  ['it is done, but the answer says that it failed', { mode: 'error-after-commit' }],
-  ['it is done, and the answer comes 10 s late', { mode: 'delay', delay: '10s' }],
-  ['it is done, and the answer waits until I decide', { mode: 'hold-after-commit' }],
+  ['it is done, and the client waits in vain', { mode: 'drop-after-commit', how: 'hang' }],
+  ['it is done, but the response is an error', { mode: 'error-after-commit' }],
+  ['it is done, and the response comes 10 s late', { mode: 'delay', delay: '10s' }],
+  ['it is done, and the response waits until I decide', { mode: 'hold-after-commit' }],
   ['it waits until I decide, and is not done before', { mode: 'hold-before-commit' }],
   ['it never arrives', { mode: 'fail-before-commit' }],
-  ['the provider says no', { mode: 'refuse' }],
+  ['the provider rejects it', { mode: 'refuse' }],
 ];
 
 const WORDS = {
-  'drop-after-commit': 'done, but the answer is lost',
-  'error-after-commit': 'done, but the answer says that it failed',
-  delay: 'the answer comes late',
-  'hold-after-commit': 'done, and the answer waits for you',
+  'drop-after-commit': 'done, but the response is lost',
+  'error-after-commit': 'done, but the response is an error',
+  delay: 'the response comes late',
+  'hold-after-commit': 'done, and the response waits for you',
   'hold-before-commit': 'waits for you before it is done',
   'fail-before-commit': 'never arrives',
-  refuse: 'the provider says no',
+  refuse: 'rejected by the provider',
   pass: 'goes through',
 };
 
@@ -62,7 +62,7 @@ const isSwitch = (rule, provider) =>
 export function faults(container, { stats, faults: rules }) {
   if (!container.firstChild)
     container.append(
-      h('section', { 'aria-label': 'Lose the next answer' }),
+      h('section', { 'aria-label': 'Lose the next response' }),
       otherFaults(called(stats)),
       h('section', { 'aria-label': 'Faults' }),
     );
@@ -72,15 +72,15 @@ export function faults(container, { stats, faults: rules }) {
   const providers = called(stats).filter(matters);
   const lost = Object.fromEntries(providers.map((name) => [name, stats.providers[name].withheld]));
   paint(switches, [rules.map(({ near_miss, matched, ...rule }) => rule), lost], () => [
-    h('h2', {}, 'Lose the next answer'),
+    h('h2', {}, 'Lose the next response'),
     providers.map((provider) => {
       const rule = rules.find((each) => isSwitch(each, provider));
       const name = providerName(provider);
       const turn = () => (rule ? send('DELETE', `/_faults/${rule.id}`) : send('POST', '/_faults', { ...LOSE, provider, on: 1 }));
       const state = rule
-        ? 'the next will be done, and its answer lost'
+        ? 'the next call is done, its response lost'
         : lost[provider]
-          ? `${count(lost[provider], 'answer')} lost so far`
+          ? `${count(lost[provider], 'response')} lost so far`
           : '';
       return h(
         'div',
@@ -90,7 +90,7 @@ export function faults(container, { stats, faults: rules }) {
           id: `lose-${provider}`,
           role: 'switch',
           'aria-checked': String(Boolean(rule)),
-          'aria-label': `Lose the next answer of ${name}`,
+          'aria-label': `Lose the next response from ${name}`,
           onclick: changing(turn),
         }),
       );
@@ -108,7 +108,7 @@ function ruleRow(rule) {
   const only = CONDITIONS.filter((name) => rule[name]).map((name) => `${name} ${rule[name]}`);
   const miss = rule.armed && !rule.fired && rule.near_miss?.field !== 'provider' && rule.near_miss;
   const missed = miss && `the closest call had ${miss.field} ${miss.got ?? 'none'}, not ${miss.wanted}`;
-  const what = rule.how === 'hang' ? 'done, and the caller waits in vain' : (WORDS[rule.mode] ?? rule.mode);
+  const what = rule.how === 'hang' ? 'done, and the client waits in vain' : (WORDS[rule.mode] ?? rule.mode);
   return h(
     'li',
     {},
@@ -151,7 +151,7 @@ function otherFaults(providers) {
   );
   const set = async () => {
     await send('POST', '/_faults', { ...FAULTS[what.value][1], provider: who.value, on: 1 });
-    say(`The next call of ${providerName(who.value)}: ${FAULTS[what.value][0]}.`);
+    say(`The next call to ${providerName(who.value)}: ${FAULTS[what.value][0]}.`);
   };
   return h(
     'details',
@@ -160,7 +160,7 @@ function otherFaults(providers) {
     h(
       'form',
       { onsubmit: changing(set) },
-      h('label', {}, 'The next call of ', who),
+      h('label', {}, 'The next call to ', who),
       h('label', {}, 'what happens ', what),
       h('button', {}, 'Set'),
     ),
@@ -182,10 +182,10 @@ export function holds(container, { holds: held }) {
           'p',
           {},
           h('strong', {}, `${name} holds a call${hold.key ? ` (${hold.key})` : ''}. `),
-          done ? 'It is done, and its caller waits for the answer.' : 'Nothing is done yet, and its caller waits.',
+          done ? 'It is done, and the client waits for the response.' : 'Nothing is done yet, and the client waits.',
           hold.barrier && ` ${hold.barrier.gathered} of ${hold.barrier.of} are here.`,
         ),
-        h('button', { id: `answer-${hold.id}`, onclick: release('answer') }, 'Answer'),
+        h('button', { id: `answer-${hold.id}`, onclick: release('answer') }, 'Respond'),
         h('button', { id: `drop-${hold.id}`, onclick: release('drop') }, 'Drop'),
         hold.attempt && h('a', { href: `#calls/${hold.attempt}` }, 'Look at it'),
       );
@@ -195,9 +195,9 @@ export function holds(container, { holds: held }) {
 
 /** Says what leaves, or soon will, if the memory is nearly full. */
 function full({ limit, used, evicted, refused }) {
-  if (refused) return 'The memory is full, and new calls are refused. Start from zero, or start ackdrop with a larger --memory.';
-  if (evicted) return 'The memory is full: the oldest objects and mails are gone. All counts are still exact.';
-  return limit && used > 0.8 * limit && 'The memory is nearly full: the oldest objects and mails will soon go. Counts stay exact.';
+  if (refused) return 'The memory is full, and new calls are rejected. Start from zero, or start ackdrop with a larger --memory.';
+  if (evicted) return 'The memory is full: the oldest objects and emails were evicted. All counts are still exact.';
+  return limit && used > 0.8 * limit && 'The memory is nearly full: the oldest objects and emails will soon be evicted. Counts stay exact.';
 }
 
 /** Shows the counts: what each provider was asked, what it did, what repeats something. */
@@ -220,7 +220,7 @@ export function counts(container, stats) {
           'tr',
           {},
           h('td'),
-          ['asked', 'done', 'repeats'].map((title) => h('th', { scope: 'col' }, title)),
+          ['received', 'done', 'duplicates'].map((title) => h('th', { scope: 'col' }, title)),
         ),
       ),
       h(
@@ -230,8 +230,8 @@ export function counts(container, stats) {
           const counted = stats.providers[name];
           const others = [
             counted.replayed && count(counted.replayed, 'known retry', 'known retries'),
-            counted.refused && `${counted.refused} refused`,
-            counted.read && count(counted.read, 'look-up'),
+            counted.refused && `${counted.refused} rejected`,
+            counted.read && count(counted.read, 'read'),
             counted.failed && `${counted.failed} never arrived`,
             counted.incomplete && `${counted.incomplete} broke off`,
           ].filter(Boolean);
@@ -252,7 +252,7 @@ export function counts(container, stats) {
         {
           id: 'reset',
           class: 'reset',
-          title: 'Forgets all calls, mails and objects, and removes the faults that were set here',
+          title: 'Forgets all calls, emails and objects, and removes the faults that were set here',
           onclick: changing(() => send('POST', '/_reset')),
         },
         'Start from zero',

@@ -7,7 +7,7 @@ import { count } from './words.js';
 /** What goes wrong, by its name in the API, in the order of the columns. */
 const FAULTS = {
   'never-arrived': 'request never arrived',
-  'no-answer': 'done, but no answer',
+  'no-answer': 'done, but no response',
   'error-answer': 'done, but an error came',
 };
 const EXAMPLE = '{"order": "{run}", "email": "b@example.com"}';
@@ -98,7 +98,7 @@ function setup(start) {
     h(
       'small',
       {},
-      'Use a test workflow that sends its payments and mails here (',
+      'Use a test workflow that sends its payments and emails here (',
       h('a', { href: '#connect' }, 'how'),
       '). It really runs each time, so what it does elsewhere happens each time, too.',
     ),
@@ -124,7 +124,7 @@ function sentence(drill) {
   if (!drill)
     return texts(
       'Does your workflow do anything twice?',
-      'A drill runs it again and again. Each time another answer gets lost on its way back, as it happens on a bad day. Then you see what really happened: charged once, or twice?',
+      'A drill runs it again and again. Each time a different response is lost on its way back, as happens on a bad day. Then you see what really happened: charged once, or twice?',
       scope && ` Only what your workflow does in the scope “${scope}” counts.`,
     );
   const { state, result, error, field, seconds } = drill;
@@ -132,7 +132,7 @@ function sentence(drill) {
     return texts('The drill came to no result.', field ? 'See below what to change.' : error);
   if (!result)
     return running(drill)
-      ? texts('First your workflow runs twice as it is.', 'So ackdrop learns what it does: each payment, each mail, each other write.')
+      ? texts('First your workflow runs twice without faults.', 'From this baseline ackdrop learns what it does: each payment, each email, each other write.')
       : texts('Stopped before anything was tried.');
   const runs = result.cells.length + result.not_tried.length;
   const time = seconds < 100 ? `${seconds} seconds` : `${Math.round(seconds / 60)} minutes`;
@@ -175,7 +175,7 @@ function table(drill) {
       h(
         'thead',
         {},
-        h('tr', {}, h('td'), ['normal', ...faults.map((fault) => FAULTS[fault])].map((title) => h('th', { scope: 'col' }, title))),
+        h('tr', {}, h('td'), ['baseline', ...faults.map((fault) => FAULTS[fault])].map((title) => h('th', { scope: 'col' }, title))),
       ),
       h(
         'tbody',
@@ -195,7 +195,7 @@ function table(drill) {
       h(
         'p',
         { class: 'twins' },
-        'The same event twice at one moment: ',
+        'Concurrent duplicates of the event: ',
         twins ? h(twins.failed ? 'em' : 'span', {}, twins.note) : h('span', { class: 'soft' }, now === 'twins' ? 'trying …' : running(drill) ? 'comes last' : 'not tried'),
       ),
   ].filter(Boolean);
@@ -206,14 +206,14 @@ function findings({ id, result }) {
   const { calls, cells, reasons, not_tried: missing } = result;
   const example = cells.find((cell) => cell.failed && cell.call) ?? cells[0];
   return [
-    missing.length > 0 && h('p', { class: 'soft' }, 'It was stopped early: an empty place was not tried.'),
+    missing.length > 0 && h('p', { class: 'soft' }, 'It was stopped early: the empty scenarios were not run.'),
     h(
       'ol',
       { class: 'hints' },
       reasons.map(({ call, why, change }) => h('li', {}, h('strong', {}, calls[call - 1].name), why, ' ', h('b', {}, change))),
     ),
-    h('p', {}, h('a', { href: `${root}/_drills/${id}/report`, target: '_blank' }, 'Open the report'), ', which shows each run call by call. It is one file, to keep or to send.'),
-    example && h('p', { class: 'repeat' }, 'Run one of them again, in a terminal:', code(example.repeat)),
+    h('p', {}, h('a', { href: `${root}/_drills/${id}/report`, target: '_blank' }, 'Open the report'), ', which shows each scenario call by call. It is one file, to keep or to send.'),
+    example && h('p', { class: 'repeat' }, 'Run one scenario again, in a terminal:', code(example.repeat)),
   ].filter(Boolean);
 }
 

@@ -11,7 +11,7 @@ import { row } from './calls.js';
 /** Makes the view. */
 export function happened() {
   const head = h('div', { class: 'first', 'aria-live': 'polite' });
-  const held = h('section', { class: 'held', 'aria-label': 'Held answers' });
+  const held = h('section', { class: 'held', 'aria-label': 'Held responses' });
   const [pairs, last] = [h('div', { class: 'pairs' }), h('div', { class: 'last' })];
   const side = h('aside');
   const control = h('div');
@@ -80,7 +80,7 @@ function sentence({ total, effects, faults: rules }, groups) {
         { class: 'why' },
         'Point your workflow here as below, and begin with a ',
         h('a', { href: '#drills' }, 'drill'),
-        ': it finds out what your workflow does twice. Or let it run as always, and this page says what really happened: never, once, or twice.',
+        ': it finds out what your workflow does twice. Or let it run as always, and see here what really happened: never, once, or twice.',
       ),
     ];
   }
@@ -111,7 +111,7 @@ function sentence({ total, effects, faults: rules }, groups) {
   const notes = [
     done && `${done}; none repeats another.`,
     total.replayed > 0 && `${count(total.replayed, 'retry', 'retries')} came with a known key, so nothing was done again.`,
-    total.withheld + total.lost > 0 && `${count(total.withheld + total.lost, 'answer')} never reached the caller.`,
+    total.withheld + total.lost > 0 && `${count(total.withheld + total.lost, 'response')} never reached the client.`,
     !done && rules.armed > 0 && 'A fault waits for the next call.',
   ];
   return [
@@ -126,11 +126,12 @@ function why({ calls }) {
   const later = `${between(first.arrived, second.arrived)} later`;
   const wasMail = first.operation === 'messages.send';
   const done = wasMail ? 'sent' : 'done';
+  const response = wasMail ? 'the mail server’s reply' : 'its response';
   const begin =
     {
-      withheld: `The first was ${done}, but its answer was lost${first.fault ? ', as you asked' : ''}. ${later} the same came again.`,
-      lost: `The first was ${done}, but the caller had left before the answer came. ${later} the same came again.`,
-      answered: `The first was ${done} and answered. ${later} the same came again.`,
+      withheld: `The first was ${done}, but ${response} was lost${first.fault ? ', as you asked' : ''}. ${later} the same came again.`,
+      lost: `The first was ${done}, but the client disconnected before ${response} came. ${later} the same came again.`,
+      answered: `The first was ${done}, and the client got ${response}. ${later} the same came again.`,
     }[first.fate] ?? `${later} the same came again.`;
   if (wasMail) return `${begin} No mail server can tell that it is the same.`;
   if (first.provider !== 'stripe') return begin;

@@ -10,12 +10,12 @@ const TABS = [CONTENT, 'Text', 'Headers', 'Source'];
 
 /** Makes the view. */
 export function mail() {
-  const search = h('input', { type: 'search', placeholder: 'Search subject, people and text', 'aria-label': 'Search mails' });
+  const search = h('input', { type: 'search', placeholder: 'Search subject, people and text', 'aria-label': 'Search emails' });
   const total = h('output', { class: 'soft' });
   let repeats = new Set();
   const list = virtualList({
-    label: 'Mails, newest first',
-    empty: 'No mail.',
+    label: 'Emails, newest first',
+    empty: 'No emails.',
     id: (mail) => mail.id,
     href: (mail) => `#mail/${mail.id}`,
     draw: (mail) => [
@@ -44,7 +44,7 @@ export function mail() {
   let [opened, tab] = ['', CONTENT];
 
   async function showOpened() {
-    if (!opened) return paint(detail, '', () => h('p', { class: 'soft nothing' }, 'Choose a mail to read it.'));
+    if (!opened) return paint(detail, '', () => h('p', { class: 'soft nothing' }, 'Choose an email to read it.'));
     if (detail.signature === JSON.stringify([opened, tab])) return;
     const id = opened;
     try {
@@ -53,15 +53,15 @@ export function mail() {
       if (id === opened) paint(detail, [id, tab], () => whole(mail, tab, choose, repeats.has(id)));
     } catch (error) {
       paint(detail, [id, error.message], () => [
-        h('a', { class: 'back', href: '#mail' }, '← Mail'),
-        h('p', { class: 'soft' }, `The mail is not here: ${error.message}`),
+        h('a', { class: 'back', href: '#mail' }, '← Emails'),
+        h('p', { class: 'soft' }, `The email is not here: ${error.message}`),
       ]);
     }
   }
 
   return {
     elements: [
-      h('h1', { class: 'unseen' }, 'Mail'),
+      h('h1', { class: 'unseen' }, 'Emails'),
       h('div', { class: 'panes' }, h('div', { class: 'pane' }, form, list.element), detail),
     ],
     open(id) {
@@ -100,7 +100,7 @@ function whole(mail, chosen, choose, again) {
   ].filter(([, value]) => value);
   const tabs = TABS.filter((name) => name !== CONTENT || mail.html);
   return [
-    h('a', { class: 'back', href: '#mail' }, '← Mail'),
+    h('a', { class: 'back', href: '#mail' }, '← Emails'),
     h('h2', { class: 'title' }, mail.subject || '(no subject)', again && h('em', {}, ' again')),
     h(
       'dl',
@@ -131,7 +131,7 @@ function attachmentButton(mail, attachment, number) {
 }
 
 function content(mail, shown) {
-  if (mail.body_let_go) return h('p', { class: 'soft' }, 'The text of this mail was let go, to stay within the memory limit.');
+  if (mail.body_let_go) return h('p', { class: 'soft' }, 'The body of this email was evicted to stay within the memory limit.');
   if (shown === 'Headers')
     return h(
       'dl',
@@ -163,7 +163,7 @@ function frame(mail) {
     const inner = target.contentDocument?.querySelector('iframe');
     if (inner) inner.srcdoc = `<!doctype html>${parsed.documentElement.outerHTML}`;
   };
-  return h('iframe', { class: 'html', src: `${root}/_page/mail-frame.html`, title: 'Mail', onload: fill });
+  return h('iframe', { class: 'html', src: `${root}/_page/mail-frame.html`, title: 'Email', onload: fill });
 }
 
 /** Puts an image that came with the mail into its HTML, which can load nothing. */

@@ -58,7 +58,7 @@ async function refresh() {
 
 function showFrame(scopes, addresses, version) {
   const port = addresses.smtp && String(addresses.smtp).split(':').pop();
-  document.querySelector('.where').textContent = [location.host, port && `mail :${port}`, version].filter(Boolean).join(' · ');
+  document.querySelector('.where').textContent = [location.host, port && `SMTP :${port}`, version].filter(Boolean).join(' · ');
   const names = [...new Set([...scopes.map((each) => each.scope), ...(scope ? [scope] : [])])];
   const label = document.querySelector('.scope');
   label.hidden = names.length < 2 && !scope;

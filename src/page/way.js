@@ -6,8 +6,8 @@ import { svg } from './dom.js';
 const DONE = {
   accepted: 'done',
   replayed: 'done before',
-  refused: 'refused',
-  read: 'looked up',
+  refused: 'rejected',
+  read: 'read',
   unknown: 'nobody knows',
   failed: 'never done',
   incomplete: 'never whole',
@@ -17,9 +17,9 @@ const DONE = {
 export function steps(call) {
   const done = DONE[call.outcome];
   let end;
-  if (call.fate === 'answered') end = 'answered';
+  if (call.fate === 'answered') end = 'responded';
   else if (call.fate === 'withheld') end = call.fault?.mode === 'error-after-commit' ? 'told it failed' : 'never heard';
-  else if (call.fate === 'lost') end = 'had left';
+  else if (call.fate === 'lost') end = 'disconnected';
   return { done, end };
 }
 
@@ -29,7 +29,7 @@ export function way(call) {
   const reached = !['failed', 'incomplete', 'unknown', undefined].includes(call.outcome);
   const middle = { class: call.outcome === 'accepted' ? undefined : 'open', cx: 125, cy: 12, r: 4 };
   const heard = call.fate === 'answered';
-  const label = ['arrived', done ?? 'not done yet', end ?? 'no answer yet'].join(', ');
+  const label = ['arrived', done ?? 'not done yet', end ?? 'no response yet'].join(', ');
   const cross = (x) => svg('path', { class: 'x', d: `M${x - 5} 7l10 10M${x + 5} 7l-10 10` });
   return svg(
     'svg',

@@ -1,7 +1,7 @@
 // What a call was, in the words of a person who is no programmer.
 
 const PROVIDERS = {
-  smtp: 'Mail',
+  smtp: 'Email',
   stripe: 'Stripe',
   orders: 'Orders',
   webhook: 'Webhooks',
@@ -98,18 +98,18 @@ export function describe(call) {
   if (call.operation === 'messages.send') {
     const subject = header(call, 'subject');
     const to = header(call, 'to');
-    return { title: subject ? `Mail “${subject}”` : 'Mail without a subject', detail: to ? `to ${to}` : call.line };
+    return { title: subject ? `Email “${subject}”` : 'Email without a subject', detail: to ? `to ${to}` : call.line };
   }
   if (call.provider === 'stripe' && action) {
     const what = /^(list|retrieve|search)/.test(action)
-      ? `Look-up of ${resource.replace(/_/g, ' ')}`
+      ? `Read ${resource.replace(/_/g, ' ')}`
       : `${capital(noun(resource))}${action === 'create' ? '' : ` ${action.replace(/_/g, ' ')}`}`;
     return { title: [what, money(call)].filter(Boolean).join(', '), detail: `Stripe · ${key ?? call.line}` };
   }
   if (resource === 'orders') {
     const name = call.key ? ` “${call.key}”` : '';
     return {
-      title: `${{ create: 'Order', retrieve: 'Look-up of order', list: 'Look-up of orders' }[action] ?? 'Orders'}${name}`,
+      title: `${{ create: 'Order', retrieve: 'Read order', list: 'Read orders' }[action] ?? 'Orders'}${name}`,
       detail: call.line,
     };
   }
@@ -126,14 +126,14 @@ const short = (text = '') => (text.length > 80 ? `${text.slice(0, 79)}…` : tex
 export function repeated(first, number) {
   const { title } = describe(first);
   const [subject, amount] = [short(header(first, 'subject')), money(first)];
-  if (first.operation === 'messages.send') return [count(number, 'mail'), ` went out${subject ? ` for “${subject}”` : ''}.`];
+  if (first.operation === 'messages.send') return [count(number, 'email'), ` went out${subject ? ` for “${subject}”` : ''}.`];
   if (first.operation === 'charges.create' && amount) return [`${amount} was charged ${times(number)}`, '.'];
   if (first.provider === 'webhook')
     return [count(number, 'webhook'), ` arrived${title.slice('Webhook'.length) && ` for${title.slice('Webhook'.length)}`}.`];
   return [`${title} was done ${times(number)}`, '.'];
 }
 
-const EFFECTS = { message: 'mail', email: 'mail', delivery: 'webhook', recipient: '' };
+const EFFECTS = { message: 'email', email: 'email', delivery: 'webhook', recipient: '' };
 
 /** Returns everything that was done: `2 mails, 1 charge and 1 order`. */
 export function everything(effects) {

@@ -24,21 +24,21 @@ await check(
 );
 
 await check('a switch loses the answer of a mail; its repeat is seen at once', {}, async ({ page, mail, get }) => {
-  const lose = page.getByRole('switch', { name: 'Lose the next answer of Mail', exact: true });
+  const lose = page.getByRole('switch', { name: 'Lose the next response from Email', exact: true });
   await lose.click();
-  await page.getByRole('switch', { name: 'Lose the next answer of Mail', exact: true, checked: true }).waitFor();
+  await page.getByRole('switch', { name: 'Lose the next response from Email', exact: true, checked: true }).waitFor();
   assert.equal(await mail(), '', 'the answer is lost');
   await see(page, 'Everything happened once.');
-  await page.getByRole('switch', { name: 'Lose the next answer of Mail', exact: true, checked: false }).waitFor();
+  await page.getByRole('switch', { name: 'Lose the next response from Email', exact: true, checked: false }).waitFor();
   await page.getByRole('img', { name: 'arrived, done, never heard' }).first().waitFor();
   assert.match(await mail(), /^250/);
-  await page.getByRole('heading', { name: '2 mails went out for “Receipt 17”. The second repeats the first.' }).waitFor();
-  await see(page, 'its answer was lost, as you asked');
+  await page.getByRole('heading', { name: '2 emails went out for “Receipt 17”. The second repeats the first.' }).waitFor();
+  await see(page, 'the mail server’s reply was lost, as you asked');
   await see(page, 'Message-ID', '.side.again');
   // Turned on and off again, it loses nothing.
   await lose.click();
-  await page.getByRole('switch', { name: 'Lose the next answer of Mail', exact: true, checked: true }).click();
-  await page.getByRole('switch', { name: 'Lose the next answer of Mail', exact: true, checked: false }).waitFor();
+  await page.getByRole('switch', { name: 'Lose the next response from Email', exact: true, checked: true }).click();
+  await page.getByRole('switch', { name: 'Lose the next response from Email', exact: true, checked: false }).waitFor();
   assert.equal((await get('/_stats')).faults.armed, 0);
   await page.getByRole('button', { name: 'Start from zero' }).click();
   await see(page, 'Nothing has arrived yet.');
@@ -48,17 +48,17 @@ await check('held answers are released, and dropped', {}, async ({ page, charge 
   const hold = async () => {
     await page.getByText('Something else goes wrong').click();
     await page.getByLabel('Provider').selectOption('Stripe');
-    await page.getByLabel('What happens').selectOption('it is done, and the answer waits until I decide');
+    await page.getByLabel('What happens').selectOption('it is done, and the response waits until I decide');
     await page.getByRole('button', { name: 'Set' }).click();
     await see(page, 'waits for its call');
     await page.getByText('Something else goes wrong').click();
   };
   await hold();
   const first = charge('order-1');
-  await see(page, 'It is done, and its caller waits for the answer.');
-  await page.getByRole('button', { name: 'Answer' }).click();
+  await see(page, 'It is done, and the client waits for the response.');
+  await page.getByRole('button', { name: 'Respond' }).click();
   assert.equal((await first).status, 200);
-  await page.getByRole('button', { name: 'Answer' }).waitFor({ state: 'detached' });
+  await page.getByRole('button', { name: 'Respond' }).waitFor({ state: 'detached' });
   await hold();
   const second = charge('order-2').catch(() => 'lost');
   await page.getByRole('button', { name: 'Drop' }).click();
@@ -74,16 +74,16 @@ await check('calls are filtered, and one opened says all', {}, async ({ page, ch
   await page.getByLabel('Search calls').fill('order-17');
   await rows.nth(1).waitFor({ state: 'detached' });
   await rows.first().click();
-  await see(page, 'The whole answer, 200', 'article');
+  await see(page, 'The whole response, 200', 'article');
   await see(page, 'idempotency-key: order-17', 'article');
   await see(page, '"object": "charge"', 'article');
-  await page.getByLabel('Result').selectOption('refused');
+  await page.getByLabel('Result').selectOption({ label: 'rejected' });
   await see(page, 'No such call.');
 });
 
 await check('mails appear without a reload, and are searched and read', {}, async ({ page, mail }) => {
-  await page.getByRole('link', { name: 'Mail', exact: true }).click();
-  await see(page, 'No mail.');
+  await page.getByRole('link', { name: 'Emails', exact: true }).click();
+  await see(page, 'No emails.');
   const parts = [
     '--b',
     'Content-Type: text/html',
@@ -109,7 +109,7 @@ await check('mails appear without a reload, and are searched and read', {}, asyn
   });
   await mail({ subject: 'Other' });
   await see(page, 'Other');
-  await page.getByLabel('Search mails').fill('paid');
+  await page.getByLabel('Search emails').fill('paid');
   await page.getByText('Other').waitFor({ state: 'detached' });
   await page.getByText('Grüße').click();
   await page.frameLocator('.html').frameLocator('iframe').getByRole('heading', { name: 'Paid' }).waitFor();
@@ -150,7 +150,7 @@ await check('a drill is started and read, and one of its runs is repeated', {}, 
   const { page } = suite;
   await page.getByRole('link', { name: 'drill', exact: true }).click();
   await drill(page, await workflow((event) => shop(suite, event)));
-  await see(page, 'First your workflow runs twice as it is.');
+  await see(page, 'First your workflow runs twice without faults.');
   await see(page, 'It makes 2 calls. Now it runs 7 times');
   await see(page, 'trying …');
   await page.getByRole('heading', { name: 'One order can be charged twice and mailed twice.' }).waitFor({ timeout: 60_000 });
@@ -159,7 +159,7 @@ await check('a drill is started and read, and one of its runs is repeated', {}, 
   await page.reload();
   await report.waitFor();
   assert.deepEqual(await page.getByRole('row').allInnerTexts().then((rows) => rows.map((row) => row.replace(/\s+/g, ' ').trim())), [
-    'normal request never arrived done, but no answer done, but an error came',
+    'baseline request never arrived done, but no response done, but an error came',
     'Stripe charge 1 1 2 happened again 2 happened again',
     'Mail "Receipt" 1 1 2 happened again 2 happened again',
   ]);
@@ -230,7 +230,7 @@ await check('hostile HTML runs nothing and fetches nothing', {}, async ({ page, 
       <template><img src="${to}/template"></template><math><mtext><style><img src="${to}/nested" onerror="alert(5)"></style></mtext></math>`,
   );
   await mail({ headers: ['Content-Type: text/html'], body: `<p>Read me</p>${traps.join('')}` });
-  await page.getByRole('link', { name: 'Mail', exact: true }).click();
+  await page.getByRole('link', { name: 'Emails', exact: true }).click();
   await page.getByText('Receipt 17').click();
   const inner = page.frameLocator('.html').frameLocator('iframe');
   await inner.getByText('Read me').waitFor();
@@ -258,10 +258,10 @@ await check('the keyboard is enough', {}, async ({ page, charge, get }) => {
     assert.fail(`Tab never reaches ${wanted}`);
   };
   await see(page, 'Last calls');
-  await tabTo(/^Lose the next answer of Stripe$/);
+  await tabTo(/^Lose the next response from Stripe$/);
   await page.keyboard.press('Space');
-  await page.getByRole('switch', { name: 'Lose the next answer of Stripe', exact: true, checked: true }).waitFor();
-  assert.match(await focused(), /^Lose the next answer of Stripe$/, 'the focus stays');
+  await page.getByRole('switch', { name: 'Lose the next response from Stripe', exact: true, checked: true }).waitFor();
+  assert.match(await focused(), /^Lose the next response from Stripe$/, 'the focus stays');
   assert.equal((await get('/_faults')).faults[0].provider, 'stripe');
   await page.evaluate(() => document.activeElement.blur());
   await tabTo(/^Calls$/);
@@ -349,7 +349,7 @@ for (const proxyHost of ['localhost', 'devbox']) {
       await new Promise((resolve) => follow(() => ++changes > 1 && resolve(), () => (document.title = 'following')));
     });
     await page.waitForFunction(() => document.title === 'following');
-    const lose = { name: 'Lose the next answer of Mail', exact: true };
+    const lose = { name: 'Lose the next response from Email', exact: true };
     await page.getByRole('switch', lose).click();
     await page.getByRole('switch', { ...lose, checked: true }).waitFor();
     const html = { headers: ['Content-Type: text/html'], body: '<h1>Paid</h1>' };
@@ -359,7 +359,7 @@ for (const proxyHost of ['localhost', 'devbox']) {
     await see(page, 'The second repeats the first.');
     await page.getByRole('link', { name: 'Calls', exact: true }).click();
     await page.locator('.list a').first().click();
-    await page.getByRole('link', { name: 'Read the mail' }).click();
+    await page.getByRole('link', { name: 'Read the email' }).click();
     await page.frameLocator('.html').frameLocator('iframe').getByRole('heading', { name: 'Paid' }).waitFor();
 
     await post('/~alice/hooks/paid', {});
