@@ -1,0 +1,25 @@
+# shellcheck shell=bash
+# Installs the linters into the cache. Sourced after suite.sh, with `here` set.
+: "${here:?}"
+
+install_python_tools() {
+    python3 -m venv "$1" &&
+        "$1/bin/pip" install --quiet --disable-pip-version-check --only-binary :all: --require-hashes -r "$here/requirements.txt"
+}
+
+# The modules are copied because Node looks for a package from where its importer is.
+install_node_tools() {
+    cp "$here"/package*.json "$here"/*.mjs "$1/" && npm ci --prefix "$1" --ignore-scripts --no-audit --no-fund
+}
+
+ACTIONLINT=1.7.12
+install_actionlint() { GOBIN=$1/bin go install "github.com/rhysd/actionlint/cmd/actionlint@v$ACTIONLINT"; }
+
+CARGO_DENY=0.19.0
+install_cargo_deny() {
+    if command -v micromamba >/dev/null; then
+        micromamba create -y -p "$1/root" -c conda-forge "cargo-deny=$CARGO_DENY"
+    else
+        cargo install --locked --root "$1/root" "cargo-deny@$CARGO_DENY"
+    fi
+}
