@@ -17,6 +17,7 @@ const POLL = 700;
 export function drills() {
   const head = h('div', { class: 'first', 'aria-live': 'polite' });
   const [bar, result, others] = [h('div', { class: 'bar' }), h('div'), h('section', { class: 'earlier' })];
+  const notice = tokenNotice();
   const form = setup(async (values) => {
     const { id } = await send('POST', '/_drills', values);
     location.hash = `drills/${id}`;
@@ -31,7 +32,9 @@ export function drills() {
   let [wanted, known, timer] = ['', undefined, undefined];
 
   async function show(id) {
-    const { drills } = await get('/_drills');
+    const { drills, needs_token: needsToken } = await get('/_drills');
+    notice.hidden = !needsToken;
+    form.disable(needsToken);
     const drill = drills.find((each) => each.id === id) ?? drills.at(-1);
     const state = `${drill?.id} ${drill?.state}`;
     if (state !== known) form.turn(drill);
@@ -45,13 +48,29 @@ export function drills() {
   }
 
   return {
-    elements: [head, bar, result, form.element, others],
+    elements: [head, bar, result, notice, form.element, others],
     open: (id) => (wanted = id),
     refresh: () => show(wanted),
   };
 }
 
 const running = (drill) => drill?.state === 'running';
+
+/** Explains why no drill can be started here: ackdrop listens on all interfaces and has no admin token. */
+const tokenNotice = () =>
+  h(
+    'section',
+    { class: 'notice', 'aria-labelledby': 'needs-token', hidden: true },
+    h('h2', { id: 'needs-token' }, 'Starting a drill from the web UI needs an admin token'),
+    h('p', {}, 'Other machines can reach this ackdrop, and a drill makes it send requests. Restart it with a token of your choice:'),
+    h(
+      'dl',
+      { class: 'facts' },
+      [h('dt', {}, 'With Docker'), h('dd', {}, h('code', {}, '-e ACKDROP_ADMIN_TOKEN=…'))],
+      [h('dt', {}, 'Otherwise'), h('dd', {}, h('code', {}, '--admin-token …'))],
+    ),
+    h('p', {}, h('code', {}, 'ackdrop drill'), ' in a terminal works without a token.'),
+  );
 
 /** Makes the form. What is wrong stands below the field that it is about. */
 function setup(start) {
@@ -84,6 +103,7 @@ function setup(start) {
       complain(error.field ?? 'form', error.message);
     }
   };
+  const button = h('button', { class: 'main' }, 'Start the drill');
   const form = h(
     'form',
     { onsubmit: submit, oninput: () => sessionStorage.setItem('drill', JSON.stringify(values())) },
@@ -94,7 +114,7 @@ function setup(start) {
       h('code', {}, '{run}'),
       ' becomes a new number each time, so that every run is a new order. Without it, a workflow that knows its orders does nothing the second time.',
     ),
-    h('div', {}, h('button', { class: 'main' }, 'Start the drill'), wrong.form),
+    h('div', {}, button, wrong.form),
     h(
       'small',
       {},
@@ -107,6 +127,7 @@ function setup(start) {
   const element = h('details', { class: 'setup', open: true }, summary, form);
   return {
     element,
+    disable: (disabled) => button.toggleAttribute('disabled', Boolean(disabled)),
     /** Makes room for a drill that runs or has a result, and shows what was wrong with another. */
     turn(drill) {
       element.hidden = running(drill);

@@ -337,6 +337,39 @@ await check('with an admin token the page asks for it', { flags: ['--admin-token
   problems.length = 0;
 });
 
+const needsToken = (page) => page.getByRole('region', { name: 'Starting a drill from the web UI needs an admin token' });
+
+await check('on all interfaces without a token, the drill view says so before its form', { listen: '0.0.0.0' }, async ({ page, post }) => {
+  await page.getByRole('link', { name: 'Drills', exact: true }).click();
+  const notice = needsToken(page);
+  for (const text of ['-e ACKDROP_ADMIN_TOKEN=', '--admin-token', 'ackdrop drill in a terminal works without a token'])
+    await notice.getByText(text).waitFor();
+  const [above, below] = [await notice.boundingBox(), await page.locator('main form').boundingBox()];
+  assert.ok(above.y + above.height <= below.y, 'the notice comes first');
+  assert.ok(await page.getByRole('button', { name: 'Start the drill' }).isDisabled());
+  assert.equal((await post('/_drills', { url: await workflow(async () => 200) })).status, 401, 'the notice is true');
+});
+
+/** Asserts that the drill view, once it has loaded, offers its form without the notice. */
+async function offersDrill(page) {
+  await page.getByRole('link', { name: 'Drills', exact: true }).click();
+  await see(page, 'Does your workflow do anything twice?');
+  assert.equal(await needsToken(page).count(), 0);
+  assert.ok(await page.getByRole('button', { name: 'Start the drill' }).isEnabled());
+}
+
+await check('on loopback a drill needs no token', {}, ({ page }) => offersDrill(page));
+
+await check('on all interfaces with a token, a drill can be started', { listen: '0.0.0.0', flags: ['--admin-token', 't0k'] }, async ({ page, problems }) => {
+  await page.getByRole('textbox', { name: 'admin token' }).fill('t0k');
+  await page.keyboard.press('Enter');
+  await offersDrill(page);
+  await drill(page, await workflow(() => new Promise(() => {})));
+  await see(page, 'First your workflow runs twice without faults.');
+  // The browser reports each 401.
+  problems.length = 0;
+});
+
 for (const proxyHost of ['localhost', 'devbox']) {
   await check(`all views work behind nginx at ${proxyHost}, under a path prefix`, { proxyHost }, async (suite) => {
     const { page, url, http, mail, post } = suite;

@@ -15,14 +15,14 @@ const [binary, browserPath] = process.argv.slice(2);
 // A name for this machine that is not `localhost`: a browser sends it no `Sec-Fetch-Site`.
 const browser = await chromium.launch({ executablePath: browserPath, args: ['--no-sandbox', '--host-resolver-rules=MAP devbox 127.0.0.1'] });
 
-/** Starts ackdrop on free ports. */
-async function start(flags) {
-  const listeners = ['--http', '127.0.0.1:0', '--smtp', '127.0.0.1:0', '--https', 'off', '--smtps', 'off', '--log', 'off'];
+/** Starts ackdrop on free ports. Returns its addresses on loopback, also if it listens on all interfaces. */
+async function start({ flags = [], listen = '127.0.0.1' }) {
+  const listeners = ['--http', `${listen}:0`, '--smtp', '127.0.0.1:0', '--https', 'off', '--smtps', 'off', '--log', 'off'];
   const child = spawn(binary, [...listeners, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] });
   const found = {};
   for await (const line of createInterface(child.stdout)) {
     const [, name, address] = line.match(/^\s+(http|smtp)\s+\w+:\/\/(\S+)/) ?? [];
-    if (name) found[name] = address;
+    if (name) found[name] = `127.0.0.1:${address.split(':').pop()}`;
     if (found.http && found.smtp) return { child, ...found };
   }
   throw new Error('ackdrop did not start');
@@ -49,7 +49,7 @@ async function reverseProxy(upstream) {
 
 /** Runs a test with an ackdrop and a page of its own. The page may ask this ackdrop alone, and nothing on it may fail. */
 export async function withPage(options, test) {
-  const { child, http, smtp } = await start(options.flags ?? []);
+  const { child, http, smtp } = await start(options);
   const proxy = options.proxyHost && (await reverseProxy(http));
   const url = proxy ? `http://${options.proxyHost}:${proxy.port}/mocks` : `http://${http}`;
   const context = await browser.newContext({ viewport: { width: 1280, height: 860 }, ...options.context });
