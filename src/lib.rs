@@ -1,6 +1,6 @@
 //! ackdrop: provider test doubles that commit, count every side effect, and lose the answer exactly where a test says so.
 //!
-//! [src/README.md](README.md) explains the words of this code, the steps of an attempt, and the invariants. Read it first.
+//! `docs/architecture.md` explains the names in this code, the steps of an attempt, and the invariants. Read it first.
 //!
 //! Start at [`Suite`], which `serve`, `demo` and every test use. Then read [`attempt`]: every request goes through its pipeline.
 //! This is the map, in reading order. A module may import only from modules further down; a test checks that:
@@ -24,6 +24,7 @@
 //! - `mime`: headers, parts and charsets of emails and multipart bodies.
 //! - [`store`]: all state, and `transact`, which changes it for an attempt.
 //! - [`ledger`]: outcomes, fates, counts, the journal, the removal of secrets.
+//! - [`n8n`]: the temporary n8n that runs a workflow file, and the stubs that the workflow needs.
 //! - [`client`]: a client for the admin API.
 //! - `compression`: compressed HTTP bodies.
 //! - [`duration`]: durations as users write them.

@@ -1,5 +1,5 @@
-//! ackdrop side by side with the servers that people use in its place, and with a bare HTTP server. `README.md` beside this file says how to
-//! repeat it.
+//! ackdrop side by side with the servers that people use in its place, and with a bare HTTP server. `docs/benchmarks.md` says how to
+//! run it.
 
 #[expect(dead_code, reason = "a fixed number of requests is for the other program")]
 mod load;
