@@ -1,4 +1,4 @@
-//! Providers that follow a description instead of code of their own. See `README.md` beside this file.
+//! Providers that follow a description instead of code of their own. See `docs/provider-files.md`.
 //!
 //! `file` reads a description, with `word`, `template`, `expression`, `answer` and `mail` for its parts. `handle` does what a route says, and
 //! `made` keeps what can be looked up, and `duplicates` says what repeats. A host that nobody described (`stand_in`) has the simplest

@@ -1,4 +1,4 @@
-//! Google's APIs: Sheets with memory, Gmail, Drive, Calendar, and the endpoint for access tokens. See `README.md` beside this file.
+//! Google's APIs: Sheets with memory, Gmail, Drive, Calendar, and the endpoint for access tokens. See `docs/mocks.md`.
 
 mod calendar;
 mod call;

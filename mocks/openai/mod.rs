@@ -1,4 +1,4 @@
-//! OpenAI's API with a scripted model. See `README.md` beside this file.
+//! OpenAI's API with a scripted model. See `docs/mocks.md`.
 
 mod chat;
 mod embedding;

@@ -1,4 +1,4 @@
-//! The smtp provider: a sink that accepts every mail, duplicates too. See `README.md` beside this file.
+//! The smtp provider: a sink that accepts every mail, duplicates too. See `docs/mocks.md`.
 
 mod parsed;
 mod reply;

@@ -8,7 +8,7 @@ use crate::mocks::stripe::parameter::Parameter;
 use crate::mocks::stripe::routes::rows;
 use crate::mocks::stripe::{Stripe, due};
 
-const README: &str = include_str!("../README.md");
+const MANUAL: &str = include_str!("../../../docs/stripe.md");
 const ENDPOINT: &str = "url=http://localhost:3000/hook&enabled_events[]=*";
 const INTENT: &str = "amount=2000&currency=usd";
 const CONFIRMED: &str = "amount=2000&currency=usd&payment_method=pm_card_visa&confirm=true";
@@ -234,14 +234,15 @@ fn every_parameter_has_its_kind() {
 }
 
 #[test]
-fn the_readme_names_every_resource_and_verb() {
-    let (modelled, _) = README.split_once("\n- **").expect("a list follows the table");
+fn the_manual_names_every_resource_and_verb() {
+    let (_, rest) = MANUAL.split_once("\n## Endpoints\n").expect("the section exists");
+    let (modelled, _) = rest.split_once("\n## ").expect("another section follows");
     let words = rows().flat_map(|route| route.path().split('/'));
     for word in words.filter(|word| !word.is_empty() && !word.starts_with('{')) {
         let named = modelled.contains(word) || modelled.contains(&word.replace('_', " "));
         assert!(
             named,
-            "`{word}` stands in a path and not in the README's table of what is modelled"
+            "`{word}` is in a path, but not under \"Endpoints\" in docs/stripe.md"
         );
     }
 }

@@ -293,7 +293,7 @@ async fn a_wrong_file_is_an_error_with_line_and_reason() {
 /// The page must be enough to write a file. So each example on it is used here.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_examples_of_the_page_work() {
-    let page = include_str!("../../../mocks/described/README.md");
+    let page = include_str!("../../../docs/provider-files.md");
     let mut examples = page.split("```toml\n").skip(1);
     let mut example = || examples.next().unwrap().split("```").next().unwrap();
     let [shop, route, errors, mail, key] = std::array::from_fn(|_| example());
