@@ -9,7 +9,7 @@ const VIEWS = ['', 'calls', 'mail', 'drills', 'connect'];
 /** Waits until an element with this text is there. */
 const see = (page, text, within = 'main') => page.locator(within).getByText(text).first().waitFor();
 
-await check(
+check(
   'an empty page shows the real addresses, and copies them',
   { context: { permissions: ['clipboard-read', 'clipboard-write'] } },
   async ({ page, http, smtp, get }) => {
@@ -23,7 +23,7 @@ await check(
   },
 );
 
-await check('a switch loses the answer of a mail; its repeat is seen at once', {}, async ({ page, mail, get }) => {
+check('a switch loses the answer of a mail; its repeat is seen at once', {}, async ({ page, mail, get }) => {
   const lose = page.getByRole('switch', { name: 'Lose the next response from Email', exact: true });
   await lose.click();
   await page.getByRole('switch', { name: 'Lose the next response from Email', exact: true, checked: true }).waitFor();
@@ -44,7 +44,7 @@ await check('a switch loses the answer of a mail; its repeat is seen at once', {
   await see(page, 'Nothing has arrived yet.');
 });
 
-await check('held answers are released, and dropped', {}, async ({ page, charge }) => {
+check('held answers are released, and dropped', {}, async ({ page, charge }) => {
   const hold = async () => {
     await page.getByText('Something else goes wrong').click();
     await page.getByLabel('Provider').selectOption('Stripe');
@@ -65,7 +65,7 @@ await check('held answers are released, and dropped', {}, async ({ page, charge 
   assert.equal(await second, 'lost');
 });
 
-await check('calls are filtered, and one opened says all', {}, async ({ page, charge, post }) => {
+check('calls are filtered, and one opened says all', {}, async ({ page, charge, post }) => {
   await charge('order-17');
   await post('/hooks/paid', { order: 17 });
   await page.getByRole('link', { name: 'Calls', exact: true }).click();
@@ -81,7 +81,7 @@ await check('calls are filtered, and one opened says all', {}, async ({ page, ch
   await see(page, 'No such call.');
 });
 
-await check('mails appear without a reload, and are searched and read', {}, async ({ page, mail }) => {
+check('mails appear without a reload, and are searched and read', {}, async ({ page, mail }) => {
   await page.getByRole('link', { name: 'Emails', exact: true }).click();
   await see(page, 'No emails.');
   const parts = [
@@ -146,7 +146,7 @@ const drill = async (page, url, body) => {
   await page.getByRole('button', { name: 'Start the drill' }).press('Enter');
 };
 
-await check('a drill is started and read, and one of its runs is repeated', {}, async (suite) => {
+check('a drill is started and read, and one of its runs is repeated', { waits: true }, async (suite) => {
   const { page } = suite;
   await page.getByRole('link', { name: 'drill', exact: true }).click();
   await drill(page, await workflow((event) => shop(suite, event)));
@@ -174,7 +174,7 @@ await check('a drill is started and read, and one of its runs is repeated', {}, 
   assert.match(out, /One order can be charged twice\./);
 });
 
-await check('a drill in a scope counts there alone, and is stopped', {}, async ({ page, url, post, get }) => {
+check('a drill in a scope counts there alone, and is stopped', { waits: true }, async ({ page, url, post, get }) => {
   await page.goto(`${url}/~alice/#drills`);
   let lost = 0;
   const never = new Promise(() => {});
@@ -192,7 +192,7 @@ await check('a drill in a scope counts there alone, and is stopped', {}, async (
   assert.deepEqual((await get('/~bob/_drills')).drills, []);
 });
 
-await check('what keeps a drill from running stands beside its field', {}, async ({ page, post, problems }) => {
+check('what keeps a drill from running stands beside its field', { waits: true }, async ({ page, post, problems }) => {
   await page.getByRole('link', { name: 'Drills', exact: true }).click();
   const beside = (label, text) => page.locator('form > div', { has: page.getByLabel(label) }).getByRole('alert').getByText(text).waitFor();
   await drill(page, 'http://8.8.8.8/order');
@@ -208,7 +208,7 @@ await check('what keeps a drill from running stands beside its field', {}, async
   problems.length = 0;
 });
 
-await check('hostile HTML runs nothing and fetches nothing', {}, async ({ page, mail, get, url, problems }) => {
+check('hostile HTML runs nothing and fetches nothing', {}, async ({ page, mail, get, url, problems }) => {
   const reached = [];
   const other = net.createServer(
     (socket) => (
@@ -245,7 +245,7 @@ await check('hostile HTML runs nothing and fetches nothing', {}, async ({ page, 
   problems.length = 0;
 });
 
-await check('the keyboard is enough', {}, async ({ page, charge, get }) => {
+check('the keyboard is enough', {}, async ({ page, charge, get }) => {
   await charge('order-1');
   await charge('order-2');
   const focused = () =>
@@ -278,7 +278,7 @@ for (const [name, context] of [
   ['wide and light', {}],
   ['at 400 px and dark', { viewport: { width: 400, height: 800 }, colorScheme: 'dark' }],
 ]) {
-  await check(
+  check(
     `${name}: nothing stands out, and axe finds nothing serious`,
     { context: { ...context, bypassCSP: true } },
     async ({ page, charge, mail, post, get }) => {
@@ -286,7 +286,6 @@ for (const [name, context] of [
         await page.waitForTimeout(400);
         const { width, inner } = await page.evaluate(() => ({ width: document.documentElement.scrollWidth, inner: innerWidth }));
         assert.ok(width <= inner, `${view} is ${width} px wide`);
-        await page.evaluate(axe);
         const { violations } = await page.evaluate(() => window.axe.run(document, { iframes: false }));
         const serious = violations.filter(({ impact }) => ['serious', 'critical'].includes(impact));
         assert.deepEqual(
@@ -294,6 +293,7 @@ for (const [name, context] of [
           [],
         );
       };
+      await page.evaluate(axe);
       await scan('empty');
       const twice = await workflow(async (event) => {
         while (!(await post('/hooks/paid', event).catch(() => ({}))).ok);
@@ -321,7 +321,7 @@ for (const [name, context] of [
   );
 }
 
-await check('with an admin token the page asks for it', { flags: ['--admin-token', 't0k'] }, async ({ page, post, problems }) => {
+check('with an admin token the page asks for it', { flags: ['--admin-token', 't0k'] }, async ({ page, post, problems }) => {
   await page.getByRole('textbox', { name: 'admin token' }).fill('t0k');
   await page.keyboard.press('Enter');
   await see(page, 'Nothing has arrived yet.');
@@ -339,7 +339,7 @@ await check('with an admin token the page asks for it', { flags: ['--admin-token
 
 const needsToken = (page) => page.getByRole('region', { name: 'Starting a drill from the web UI needs an admin token' });
 
-await check('on all interfaces without a token, the drill view says so before its form', { listen: '0.0.0.0' }, async ({ page, post }) => {
+check('on all interfaces without a token, the drill view says so before its form', { listen: '0.0.0.0' }, async ({ page, post }) => {
   await page.getByRole('link', { name: 'Drills', exact: true }).click();
   const notice = needsToken(page);
   for (const text of ['-e ACKDROP_ADMIN_TOKEN=', '--admin-token', 'ackdrop drill in a terminal works without a token'])
@@ -358,9 +358,9 @@ async function offersDrill(page) {
   assert.ok(await page.getByRole('button', { name: 'Start the drill' }).isEnabled());
 }
 
-await check('on loopback a drill needs no token', {}, ({ page }) => offersDrill(page));
+check('on loopback a drill needs no token', {}, ({ page }) => offersDrill(page));
 
-await check('on all interfaces with a token, a drill can be started', { listen: '0.0.0.0', flags: ['--admin-token', 't0k'] }, async ({ page, problems }) => {
+check('on all interfaces with a token, a drill can be started', { listen: '0.0.0.0', flags: ['--admin-token', 't0k'] }, async ({ page, problems }) => {
   await page.getByRole('textbox', { name: 'admin token' }).fill('t0k');
   await page.keyboard.press('Enter');
   await offersDrill(page);
@@ -371,7 +371,7 @@ await check('on all interfaces with a token, a drill can be started', { listen: 
 });
 
 for (const proxyHost of ['localhost', 'devbox']) {
-  await check(`all views work behind nginx at ${proxyHost}, under a path prefix`, { proxyHost }, async (suite) => {
+  check(`all views work behind nginx at ${proxyHost}, under a path prefix`, { proxyHost, waits: true }, async (suite) => {
     const { page, url, http, mail, post } = suite;
     await see(page, `curl ${url}/v1/charges`);
     await see(page, new RegExp(`HTTPS_PROXY=http://${proxyHost}:${http.split(':').pop()}\\s`));
@@ -410,7 +410,7 @@ for (const proxyHost of ['localhost', 'devbox']) {
   });
 }
 
-await check('a page on another loopback origin calls Stripe, and not the admin API', {}, async ({ page, url, get }) => {
+check('a page on another loopback origin calls Stripe, and not the admin API', {}, async ({ page, url, get }) => {
   const app = await page.context().newPage();
   await app.goto(await site());
   const seen = await app.evaluate(async (url) => {
@@ -429,7 +429,7 @@ await check('a page on another loopback origin calls Stripe, and not the admin A
   assert.deepEqual([total.received, total.accepted], [1, 1]);
 });
 
-await check('100,000 calls scroll smoothly', {}, async ({ page, smtp, url }) => {
+check('100,000 calls scroll smoothly', {}, async ({ page, smtp, url }) => {
   await page.goto('about:blank');
   await many(smtp, 100_000);
   await page.goto(url);

@@ -12,8 +12,19 @@ import { createInterface } from 'node:readline';
 import { chromium } from 'playwright-core';
 
 const [binary, browserPath] = process.argv.slice(2);
-// A name for this machine that is not `localhost`: a browser sends it no `Sec-Fetch-Site`.
-const browser = await chromium.launch({ executablePath: browserPath, args: ['--no-sandbox', '--host-resolver-rules=MAP devbox 127.0.0.1'] });
+const DISABLED_FEATURES = [
+  // Chromium renders two popups of its address bar for each context, which doubles the CPU time of a short test.
+  'WebUIOmniboxPopup,WebUIOmniboxAimPopup',
+  // The flag replaces Playwright's own, so these repeat what it disables on Linux.
+  'AvoidUnnecessaryBeforeUnloadCheckSync,DestroyProfileOnBrowserClose,HttpsUpgrades,HttpsFirstBalancedModeAutoEnable,LensOverlay',
+  'MediaRouter,PaintHolding,SuppressFullscreenFromUnfocusedView,ThirdPartyStoragePartitioning,AvoidCorsURLLoaderRestartOnRedirect',
+  'OptimizationHints,NetworkTimeServiceQuerying,AimEnabled,PreconnectToSearch',
+];
+const browser = await chromium.launch({
+  executablePath: browserPath,
+  // `devbox` is a name for this machine that is not `localhost`: a browser sends it no `Sec-Fetch-Site`.
+  args: ['--no-sandbox', '--host-resolver-rules=MAP devbox 127.0.0.1', `--disable-features=${DISABLED_FEATURES.join()}`],
+});
 
 /** Starts ackdrop on free ports. Returns its addresses on loopback, also if it listens on all interfaces. */
 async function start({ flags = [], listen = '127.0.0.1' }) {
@@ -94,8 +105,8 @@ export async function withPage(options, test) {
     error.stack += `\non the page: ${problems.join('\n') || 'nothing wrong'}`;
     throw error;
   } finally {
-    child.kill();
     proxy?.child.kill();
+    child.kill();
     await context.close();
   }
 }
@@ -161,8 +172,15 @@ function mail(smtp, { subject = 'Receipt 17', headers = [], body = 'Thank you.' 
 
 let [passed, failed] = [0, 0];
 
+const checks = [];
+
+/** Adds a test. One with `waits: true` spends most of its time idle, in the quiet periods of a drill. */
+export function check(name, options, test) {
+  checks.push({ name, options, test });
+}
+
 /** Runs one test, and says how it went. */
-export async function check(name, options, test) {
+async function run({ name, options, test }) {
   const begun = Date.now();
   try {
     await withPage(options, test);
@@ -174,8 +192,16 @@ export async function check(name, options, test) {
   }
 }
 
-/** Prints the closing line and ends. */
+/** How many of the tests that keep a core busy run at once. */
+const WORKERS = 2;
+
+/** Runs the tests, prints the closing line and ends. Those that wait all run at once, beside the others. */
 export async function finish() {
+  const busy = checks.filter(({ options }) => !options.waits);
+  const worker = async () => {
+    while (busy.length) await run(busy.shift());
+  };
+  await Promise.all([...checks.filter(({ options }) => options.waits).map(run), ...Array.from({ length: WORKERS }, worker)]);
   await browser.close();
   console.log(`${passed} passed, ${failed} failed`);
   process.exit(failed ? 1 : 0);
