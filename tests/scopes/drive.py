@@ -1,4 +1,5 @@
-"""Runs both tools against one ackdrop each, and holds its log and its counts against what the workers ran.
+"""Runs both tools against one ackdrop each, and holds its log and its counts against what the workers ran. Then runs the
+examples of the manual and of the packages' README.
 
     drive.py FOLDER
 
@@ -14,10 +15,12 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 import urllib.request
 
 HERE = pathlib.Path(__file__).parent
+ROOT = HERE.resolve().parents[1]
 WORKERS, TESTS = 8, 240
 # What a test leaves behind: attempts by operation, outcome and fate.
 CHARGE = {("charges.create", "accepted", "withheld(close)"): 1, ("charges.create", "replayed", "answered"): 1}
@@ -162,6 +165,28 @@ def workers(name, made):
     yield f"{name}: it ends if all workers are killed", left(made)
 
 
+def examples(page, made):
+    """Runs the page's Python and JavaScript blocks as printed. The first line of each is a comment with its file name."""
+    runners = {
+        ".py": [made / "pytest" / "bin" / "python", "-m", "pytest", "-p", "no:cacheprovider"],
+        ".js": [made / "vitest" / "node_modules" / ".bin" / "vitest", "run", "--testTimeout=60000"],
+        ".mjs": ["node", "--test", "--test-reporter=tap"],
+    }
+    env = {key: value for key, value in os.environ.items() if not key.startswith("ACKDROP_")} | {"NO_COLOR": "1"}
+    # Below the folder of vitest, Node finds the installed packages.
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="examples-", dir=made / "vitest"))
+    blocks = re.findall(r"^```(?:python|js)\n(.*?)^```$", (ROOT / page).read_text(), re.M | re.S)
+    files = [folder / block.partition("\n")[0].lstrip("#/ ") for block in blocks]
+    check(sorted(file.suffix for file in files) == sorted(runners), f"not one named example for each runner: {files}")
+    for file, block in zip(files, blocks, strict=True):
+        file.write_text(block)
+        command = [*runners[file.suffix], file.name]
+        ended = subprocess.run(command, cwd=folder, env=env, capture_output=True, text=True, timeout=120, check=False)
+        passed = ended.returncode == 0 and re.search(r"\b1 passed|# pass 1\n", ended.stdout)
+        yield f"{page}: {file.name} passes as printed", not passed and f"exit code {ended.returncode}\n{ended.stdout}{ended.stderr}"
+    yield f"{page}: the examples leave no server behind", left(made)
+
+
 def running(made):
     """Lists the suites that the packages started."""
     return subprocess.run(["pgrep", "-af", f"^{made}/.*/ackdrop serve"], capture_output=True, text=True, check=False).stdout
@@ -183,6 +208,7 @@ def main(made):
     runs = [("packages", versions(made))]
     runs += [("pytest", tool("pytest", run_pytest, made)), ("vitest", tool("vitest", run_vitest, made))]
     runs += [(name, workers(name, made)) for name in ("pytest", "node:test")]
+    runs += [(page, examples(page, made)) for page in ("docs/testing.md", "src/packages/README.md")]
     for name, checks in runs:
         try:
             for what, wrong in checks:
