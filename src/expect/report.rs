@@ -111,7 +111,7 @@ pub struct AttemptList {
 #[derive(Clone, Debug, Serialize)]
 #[expect(
     missing_docs,
-    reason = "the fields are those of GET /_events, described in the README"
+    reason = "the fields are those of GET /_events, described in /_openapi.json"
 )]
 pub struct AttemptSummary {
     pub id: u64,

@@ -113,7 +113,7 @@ pub const MAX_SHOWN_BYTES: usize = 64 << 10;
 #[derive(Clone, Debug)]
 #[expect(
     missing_docs,
-    reason = "the fields are those of GET /_events, described in the README"
+    reason = "the fields are those of GET /_events, described in /_openapi.json"
 )]
 pub struct Entry {
     pub id: u64,
