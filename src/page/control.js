@@ -18,7 +18,7 @@ const FAULTS = [
 ];
 
 const WORDS = {
-  'drop-after-commit': 'done, but the response is lost',
+  'drop-after-commit': 'done, but response lost',
   'error-after-commit': 'done, but the response is an error',
   delay: 'the response comes late',
   'hold-after-commit': 'done, and the response waits for you',
@@ -78,7 +78,7 @@ export function faults(container, { stats, faults: rules }) {
       const name = providerName(provider);
       const turn = () => (rule ? send('DELETE', `/_faults/${rule.id}`) : send('POST', '/_faults', { ...LOSE, provider, on: 1 }));
       const state = rule
-        ? 'the next call is done, its response lost'
+        ? 'the next response will be lost'
         : lost[provider]
           ? `${count(lost[provider], 'response')} lost so far`
           : '';

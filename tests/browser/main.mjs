@@ -276,7 +276,7 @@ check('the keyboard is enough', {}, async ({ page, charge, get }) => {
 
 for (const [name, context] of [
   ['wide and light', {}],
-  ['at 400 px and dark', { viewport: { width: 400, height: 800 }, colorScheme: 'dark' }],
+  ['at 375 px and dark', { viewport: { width: 375, height: 800 }, colorScheme: 'dark' }],
 ]) {
   check(
     `${name}: nothing stands out, and axe finds nothing serious`,
