@@ -68,8 +68,8 @@ pub(super) async fn index(headers: HeaderMap) -> Response {
     let text = concat!(
         "ackdrop ",
         env!("CARGO_PKG_VERSION"),
-        "\n\nGET  /_stats       what really happened\nGET  /metrics      the same for Prometheus\nGET  /_events      every attempt\nPOST /_faults      lose an answer: {\"mode\": \"drop-after-commit\"}\n",
-        "POST /_expect      wait until counts are as expected: {\"expect\": \"stripe.charge == 1\"}\nPOST /_deliver     send an event in copies of one moment: {\"url\": \"http://127.0.0.1:3000/hook\", \"copies\": 2}\nPOST /_drills      run a workflow again and again, and lose one answer each time: {\"url\": \"http://127.0.0.1:3000/hook\"}\nGET  /_providers   operations and effects\nGET  /_mail        mails\nGET  /_hooks       deliveries\nPUT  /_objects/stripe/customers/cus_123   an object under an id of your choice\nPOST /_reset       begin anew\nGET  /_openapi.json   all calls, in OpenAPI 3.1\n"
+        "\n\nGET  /_stats       what really happened\nGET  /metrics      the same for Prometheus\nGET  /_events      every attempt\nPOST /_faults      lose a response: {\"mode\": \"drop-after-commit\"}\n",
+        "POST /_expect      wait until counts are as expected: {\"expect\": \"stripe.charge == 1\"}\nPOST /_deliver     send an event in copies of one moment: {\"url\": \"http://127.0.0.1:3000/hook\", \"copies\": 2}\nPOST /_drills      run a workflow again and again, and lose one response each time: {\"url\": \"http://127.0.0.1:3000/hook\"}\nGET  /_providers   operations and effects\nGET  /_mail        emails\nGET  /_hooks       deliveries\nPUT  /_objects/stripe/customers/cus_123   an object under an id of your choice\nPOST /_reset       begin anew\nGET  /_openapi.json   all calls, in OpenAPI 3.1\n"
     );
     (
         [("content-type", "text/plain; charset=utf-8"), ("vary", "accept")],

@@ -1,4 +1,4 @@
-//! Access control of the admin API. Pages of other sites cannot change anything, and DNS rebinding cannot read anything.
+//! Access control of the admin API. Pages of other sites cannot change anything, and DNS rebinding reads nothing but counts.
 //! If a token is set, every call needs it, except health checks and the CA certificate.
 //!
 //! A browser on the developer's machine also reaches loopback addresses. Its headers `Sec-Fetch-Site`, `Origin` and `Host` tell a page
@@ -29,6 +29,17 @@ const PUBLIC_PATHS: [&str; 7] = [
     "/readyz",
 ];
 
+/// Paths that can be read under any host name, such as a Kubernetes Service's. They show no email and no body.
+const ANY_HOST_PATHS: [&str; 7] = [
+    "/_stats",
+    "/metrics",
+    "/_scopes",
+    "/_clock",
+    "/_providers",
+    "/_addresses",
+    "/_openapi.json",
+];
+
 /// The files of the page. They are the same for everybody; what the page shows comes from calls that need the token.
 const PAGE_FILES: &str = "/_page/";
 
@@ -42,6 +53,9 @@ const SENDING_PATHS: [&str; 4] = [
     "/_relays",
     "/_objects/stripe/webhook_endpoints",
 ];
+
+/// The path below `/_drills` that sends nothing: it gives a drill in a terminal the number of its next run.
+const NEXT_RUN_PATH: &str = "/_drills/runs";
 
 /// The rules for who may call the admin API.
 #[derive(Clone, Default)]
@@ -78,17 +92,16 @@ impl AccessPolicy {
 
     fn check(&self, method: &Method, path: &str, headers: &HeaderMap) -> Result<(), AdminError> {
         let changes = !matches!(*method, Method::GET | Method::HEAD | Method::OPTIONS);
-        let is_public = is_public(path);
-        if !is_public {
+        if !is_public(path) {
             self.check_token(headers)?;
         }
-        if changes || !is_public {
+        if changes || !is_read_under_any_host(path) {
             self.check_host(headers)?;
         }
         if changes {
             if is_sending_path(path) && self.is_open() {
                 let message = format!(
-                    "`{path}` makes the suite reach out to others, and other machines can reach it: start the suite with --admin-token, and send it as `Authorization: Bearer TOKEN`"
+                    "`{path}` makes ackdrop send requests, and other machines can reach it: start ackdrop with --admin-token (ACKDROP_ADMIN_TOKEN), and send it as `Authorization: Bearer TOKEN`"
                 );
                 return Err(error(StatusCode::UNAUTHORIZED, message));
             }
@@ -198,8 +211,15 @@ pub(super) fn is_public(path: &str) -> bool {
     PUBLIC_PATHS.contains(&path) || path.starts_with(PAGE_FILES)
 }
 
+fn is_read_under_any_host(path: &str) -> bool {
+    is_public(path) || ANY_HOST_PATHS.contains(&path)
+}
+
 /// Returns whether a path makes the suite send requests. Percent-encoded forms and paths below it count too.
 fn is_sending_path(path: &str) -> bool {
+    if path == NEXT_RUN_PATH {
+        return false;
+    }
     let path = percent_encoding::percent_decode_str(path).decode_utf8_lossy();
     let below = |root: &str| {
         path.strip_prefix(root)
@@ -277,7 +297,7 @@ mod tests {
         }
         let read = |path| status(&guard, &Method::GET, path, &[("host", "evil.example")]);
         assert_eq!(
-            (read("/_stats"), read("/_health")),
+            (read("/_mail"), read("/_health")),
             (Some(StatusCode::MISDIRECTED_REQUEST), None)
         );
     }

@@ -295,7 +295,9 @@ pub(super) async fn list(State(admin): State<AdminContext>, params: AdminQuery) 
         .iter()
         .filter(|drill| scope.is_none() || drill.scope == scope);
     let drills: Vec<Value> = drills.map(StartedDrill::show).collect();
-    Ok(super::answer(StatusCode::OK, &json!({"drills": drills})))
+    // Where `needs_token` is true, no drill can be started here until ackdrop is started with a token.
+    let list = json!({"drills": drills, "needs_token": admin.guard.is_open()});
+    Ok(super::answer(StatusCode::OK, &list))
 }
 
 pub(super) async fn show(

@@ -153,7 +153,7 @@ pub(super) const DRILL: Type = object!("Drill" {
         reasons: List(&object! { call: Count, why: Text, change: Text }),
     }),
 });
-pub(super) const DRILLS: Type = object! { drills: List(&DRILL) };
+pub(super) const DRILLS: Type = object! { drills: List(&DRILL), needs_token: Flag };
 pub(super) const NEXT_RUN: Type = object! { run: Count };
 
 const MAIL_SUMMARY: Type = object!("MailSummary" {

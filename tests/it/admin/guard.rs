@@ -13,7 +13,7 @@ async fn call_as(app: &App, head: &str) -> Answer {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_foreign_page_changes_nothing_and_a_rebound_name_reads_nothing() {
+async fn a_foreign_page_changes_nothing_and_a_rebound_name_reads_only_counts() {
     with(
         |b| b.admin(None, &["mock.example.com".to_owned()]),
         async |app: &App| {
@@ -35,6 +35,13 @@ async fn a_foreign_page_changes_nothing_and_a_rebound_name_reads_nothing() {
                 ),
                 ("GET /_mail HTTP/1.1\r\nhost: evil.example", 421),
                 ("GET /~alice/_events HTTP/1.1\r\nhost: evil.example:8080", 421),
+                ("GET /_hooks HTTP/1.1\r\nhost: ackdrop.default.svc", 421),
+                ("GET /api/v1/messages HTTP/1.1\r\nhost: ackdrop.default.svc", 421),
+                ("GET /_faults HTTP/1.1\r\nhost: ackdrop.default.svc", 421),
+                ("POST /_clock HTTP/1.1\r\nhost: ackdrop.default.svc", 421),
+                ("GET /_stats HTTP/1.1\r\nhost: ackdrop.default.svc:8080", 200),
+                ("GET /~alice/_stats HTTP/1.1\r\nhost: ackdrop.default.svc", 200),
+                ("GET /metrics HTTP/1.1\r\nhost: ackdrop.default.svc", 200),
                 ("GET /_health HTTP/1.1\r\nhost: evil.example", 200),
                 ("GET /_ready HTTP/1.1\r\nhost: lb.example.com", 200),
                 ("GET /_ca.pem HTTP/1.1\r\nhost: lb.example.com", 200),
@@ -115,4 +122,30 @@ async fn a_token_guards_all_but_health() {
         },
     )
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_a_token_an_exposed_server_numbers_runs_and_starts_no_drill() {
+    use ackdrop::suite::{ListenAddress, ListenerKind};
+    for (addr, token, needs_token) in [
+        ("0.0.0.0:0", None, true),
+        ("0.0.0.0:0", Some("t0k"), false),
+        ("127.0.0.1:0", None, false),
+    ] {
+        let listen = ListenAddress::parse(addr).unwrap();
+        with(
+            |b| b.listen(ListenerKind::Http, listen).admin(token, &[]),
+            async |app: &App| {
+                let call = async |call: Call| app.call(call.header("authorization", "Bearer t0k")).await;
+                assert_eq!(call(Call::post("/_drills/runs")).await.status, 201);
+                assert_eq!(call(Call::get("/_drills")).await.json()["needs_token"], needs_token);
+                // The empty body is rejected only behind the guard.
+                assert_eq!(
+                    call(Call::post("/_drills")).await.status,
+                    if needs_token { 401 } else { 400 }
+                );
+            },
+        )
+        .await;
+    }
 }
