@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds the static binary for one Rust target, and lays out what the image holds:
 #
-#   docker/binary.sh TARGET OUT
+#   docker/binary.sh TARGET OUT [BINARY]      with BINARY, that file is used and nothing is built
 #
 #   OUT/ackdrop   the binary
 #   OUT/owned/    what belongs to the image's user: an empty folder, ca
@@ -12,8 +12,12 @@ set -eu
 cd "$(dirname "$0")/.."
 target=$1 out=$2
 
-# A static binary has some 30,000 relocations; packed, they take 10 KB and not 700. Functions that are copied into fewer places save 0.9 MB.
-RUSTFLAGS="-C target-feature=+crt-static -C link-arg=-Wl,-z,pack-relative-relocs -C llvm-args=-inline-threshold=30" cargo build --locked --release --bin ackdrop --target "$target"
+binary=${3:-}
+if [ -z "$binary" ]; then
+    # A static binary has some 30,000 relocations; packed, they take 10 KB and not 700.
+    RUSTFLAGS="-C target-feature=+crt-static -C link-arg=-Wl,-z,pack-relative-relocs" cargo build --locked --profile dist --bin ackdrop --target "$target"
+    binary=${CARGO_TARGET_DIR:-target}/$target/dist/ackdrop
+fi
 mkdir -p "$out/owned/ca"
-cp "${CARGO_TARGET_DIR:-target}/$target/release/ackdrop" "$out/ackdrop"
+cp "$binary" "$out/ackdrop"
 chmod 755 "$out/ackdrop" "$out/owned/ca"

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Packs a static binary, built on this machine, into the image that docker/Dockerfile describes. Pulls nothing.
 #
-#   docker/image.sh [--tag NAME:TAG] [--arch amd64|arm64]… [--out DIR]
+#   docker/image.sh [--tag NAME:TAG] [--arch amd64|arm64]… [--out DIR] [--binary FILE]
 #
 # --tag    the image's name (default ackdrop:latest); each architecture is NAME:TAG-ARCH, and this machine's is NAME:TAG as well
 # --arch   which to build (default: each whose Rust target is installed)
 # --out    also write, for each architecture, the binary, the image as a tar for `docker load`, and SHA256SUMS of both
+# --binary pack this static binary, for one --arch, and build nothing
 set -eu -o pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 usage() {
@@ -17,21 +18,23 @@ fail() {
     exit 1
 }
 
-tag=ackdrop:latest out='' asked=()
+tag=ackdrop:latest out='' binary='' asked=()
 while [ $# -gt 0 ]; do
     case $1 in
     -h | --help) usage 0 ;;
-    --tag | --arch | --out) [ $# -ge 2 ] || fail "$1 needs a value" ;;&
+    --tag | --arch | --out | --binary) [ $# -ge 2 ] || fail "$1 needs a value" ;;&
     --tag) tag=$2 ;;
     --arch)
         [[ $2 =~ ^(amd64|arm64)$ ]] || fail "\`$2\` is no architecture of this image; there are amd64 and arm64"
         asked+=("$2")
         ;;
     --out) out=$2 ;;
+    --binary) binary=$(realpath -e "$2") ;;
     *) usage 2 >&2 ;;
     esac
     shift 2
 done
+[ -z "$binary" ] || [ ${#asked[@]} -eq 1 ] || fail "--binary needs exactly one --arch"
 [[ ${tag##*/} == *:* ]] || tag=$tag:latest
 if [ -n "$out" ]; then
     mkdir -p "$out"
@@ -95,7 +98,7 @@ pack() {
     local arch=$1 image=$tag-$1 target laid_out=$scratch/$1/out files=$scratch/$1/files.tar
     target=$(target_of "$arch") || fail "no Rust target for $arch is installed; rustup target add ${cpus[$arch]}-unknown-linux-gnu"
     name_linker "$target"
-    "$root/docker/binary.sh" "$target" "$laid_out"
+    "$root/docker/binary.sh" "$target" "$laid_out" "$binary"
     tar --create --file "$files" --owner=0 --group=0 --directory "$laid_out" ackdrop
     tar --append --file "$files" "${owner[@]}" --directory "$laid_out/owned" ca
     docker import --platform "linux/$arch" "${described[@]}" "$files" "$image" >/dev/null

@@ -40,8 +40,8 @@ jobs:
       - if: runner.os == 'Linux'
         run: sudo apt-get update && sudo apt-get install --yes musl-tools && echo CC=musl-gcc >>"$GITHUB_ENV"
       - run: rustup default 1.95.0 && rustup target add "$TARGET"
-      - run: cargo build --locked --release --bin ackdrop --target "$TARGET"
-      - run: mv "target/$TARGET/release/ackdrop" "ackdrop-$TARGET"
+      - run: cargo build --locked --profile dist --bin ackdrop --target "$TARGET"
+      - run: mv "target/$TARGET/dist/ackdrop" "ackdrop-$TARGET"
       - uses: actions/upload-artifact@v4.6.2
         with:
           name: ackdrop-${{ matrix.target }}
@@ -109,13 +109,14 @@ jobs:
       - uses: actions/checkout@v5.0.0
         with:
           persist-credentials: false
+      # Outside the checkout, because `cargo publish` rejects untracked files.
       - uses: actions/download-artifact@v5.0.0
         with:
-          path: files
+          path: ${{ runner.temp }}/files
           merge-multiple: true
       - name: Release the programs and their checksums
         run: |
-          cd files
+          cd "$RUNNER_TEMP/files"
           sha256sum ackdrop-* >SHA256SUMS
           gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --notes 'See .github/CHANGELOG.md.' ackdrop-* SHA256SUMS
       - name: One image for both architectures
@@ -130,12 +131,13 @@ jobs:
       - name: npm, where the packages with the programs must be there first
         run: |
           npm config set //registry.npmjs.org/:_authToken "$NPM_TOKEN"
-          for package in files/ackdrop-{linux,darwin}-*.tgz files/ackdrop-"${GITHUB_REF_NAME#v}".tgz; do
+          cd "$RUNNER_TEMP/files"
+          for package in ackdrop-{linux,darwin}-*.tgz ackdrop-"${GITHUB_REF_NAME#v}".tgz; do
             npm publish --access public "./$package"
           done
         env:
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
-      - run: mkdir wheels && mv files/*.whl wheels
+      - run: mkdir wheels && mv "$RUNNER_TEMP"/files/*.whl wheels
       - uses: pypa/gh-action-pypi-publish@v1.13.0
         with:
           packages-dir: wheels
