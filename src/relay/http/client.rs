@@ -1,28 +1,19 @@
 //! The HTTP client for the upstream.
 
-use std::future::Future;
 use std::io;
-use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{Context, Poll};
 use std::time::Duration;
 
-use http::{Request, Response, Uri};
+use http::{Request, Response, Uri, header};
 use hyper::body::Incoming;
-use hyper::client::conn::http1;
-use hyper_rustls::{FixedServerNameResolver, HttpsConnector, HttpsConnectorBuilder, MaybeHttpsStream};
-use hyper_util::rt::TokioIo;
-use rustls::pki_types::ServerName;
-use tokio::net::TcpStream;
+use hyper::client::conn::{http1, http2};
+use hyper_util::rt::TokioExecutor;
 use tokio::time::Instant;
-use tower::Service as _;
 
-use super::super::{Relay, Upstream};
-use super::connection::Connection;
+use super::super::Relay;
+use super::connector::{BoxError, Connector, Negotiated};
 use super::upload::RequestUpload;
 
-/// The time limit for connecting.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a connection must stay open without a request before any is used again.
 const TRIAL: Duration = Duration::from_secs(1);
 /// How old the last response on a connection may be when the next request is sent on it. Far below [`TRIAL`], so that the upstream does not close at that moment.
@@ -34,8 +25,7 @@ type Sender = http1::SendRequest<RequestUpload>;
 /// The HTTP client for one upstream.
 #[derive(Debug)]
 pub(super) struct UpstreamClient {
-    connector: TimedConnector,
-    upstream: Uri,
+    connector: Connector,
     kept: Arc<Mutex<KeptConnections>>,
 }
 
@@ -62,9 +52,13 @@ enum UpstreamHabit {
 
 /// A connection to the upstream that is free for a request.
 #[derive(Debug)]
-pub(super) struct UpstreamConnection {
-    sender: Sender,
-    is_used: bool,
+pub(super) enum UpstreamConnection {
+    Http1 {
+        sender: Sender,
+        is_used: bool,
+    },
+    /// It serves one request. If requests shared it, they would share its window, and a held response would hold back the others.
+    Http2(http2::SendRequest<RequestUpload>),
 }
 
 /// The failure of a request for which there was a connection.
@@ -73,53 +67,51 @@ pub(super) enum SendError {
     Unsent(Box<Request<RequestUpload>>),
     /// Nobody knows whether the upstream got the request.
     Broken(hyper::Error),
+    /// The request has no form in HTTP/2, and was not sent.
+    Invalid(http::Error),
 }
 
 impl UpstreamClient {
     pub(super) fn new(relay: &Relay) -> Self {
-        let upstream = &relay.spec.upstream;
-        let config = rustls::ClientConfig::clone(&relay.upstream_tls.config());
-        let mut builder = HttpsConnectorBuilder::new().with_tls_config(config).https_or_http();
-        if let Ok(name) = ServerName::try_from(upstream.host.clone()) {
-            builder = builder.with_server_name_resolver(FixedServerNameResolver::new(name));
-        }
-        let connector = TimedConnector {
-            connector: builder
-                .enable_http1()
-                .wrap_connector(UpstreamConnector(Arc::new(upstream.clone()))),
-            patience: relay.spec.timeout.unwrap_or(CONNECT_TIMEOUT).min(CONNECT_TIMEOUT),
-        };
-        // Every connection goes to the one upstream. The URI says only whether with TLS.
-        let upstream = match upstream.scheme.is_tls() {
-            true => Uri::from_static("https://upstream"),
-            false => Uri::from_static("http://upstream"),
-        };
         Self {
-            connector,
-            upstream,
+            connector: Connector::new(relay),
             kept: Arc::default(),
         }
     }
 
-    /// Returns a connection that no other request uses.
-    pub(super) async fn connect(&self) -> Result<UpstreamConnection, BoxError> {
+    /// Returns a connection that no other request uses. An upgrade needs HTTP/1.1.
+    pub(super) async fn connect(&self, is_upgrade: bool) -> Result<UpstreamConnection, BoxError> {
         if let Some(sender) = lock(&self.kept).take() {
-            return Ok(UpstreamConnection { sender, is_used: true });
+            return Ok(UpstreamConnection::Http1 { sender, is_used: true });
         }
-        let stream = self.connector.clone().call(self.upstream.clone()).await?;
-        let (sender, connection) = http1::handshake(stream).await?;
-        // Whoever waits for the response gets the connection's error.
-        tokio::spawn(connection.with_upgrades());
-        Ok(UpstreamConnection { sender, is_used: false })
+        // Whoever waits for the response gets the error of the connection's task.
+        match self.connector.connect(is_upgrade).await? {
+            Negotiated::Http1(stream) => {
+                let (sender, connection) = http1::handshake(stream).await?;
+                tokio::spawn(connection.with_upgrades());
+                Ok(UpstreamConnection::Http1 { sender, is_used: false })
+            }
+            Negotiated::Http2(stream) => {
+                let (sender, connection) = http2::handshake(TokioExecutor::new(), stream).await?;
+                tokio::spawn(connection);
+                Ok(UpstreamConnection::Http2(sender))
+            }
+        }
     }
 
     /// Sends a request, and keeps the connection if the upstream does.
     pub(super) async fn send(
         &self,
         connection: UpstreamConnection,
-        request: Request<RequestUpload>,
+        mut request: Request<RequestUpload>,
     ) -> Result<UpstreamResponse, SendError> {
-        let UpstreamConnection { mut sender, is_used } = connection;
+        let (mut sender, is_used) = match connection {
+            UpstreamConnection::Http1 { sender, is_used } => (sender, is_used),
+            UpstreamConnection::Http2(mut sender) => {
+                move_host_into_uri(&mut request).map_err(SendError::Invalid)?;
+                return sender.send_request(request).await.map_err(SendError::Broken);
+            }
+        };
         match sender.try_send_request(request).await {
             Ok(response) => {
                 KeptConnections::add(&self.kept, sender);
@@ -138,6 +130,18 @@ impl UpstreamClient {
             },
         }
     }
+}
+
+/// Names the host as HTTP/2 does.
+fn move_host_into_uri(request: &mut Request<RequestUpload>) -> Result<(), http::Error> {
+    let host = request.headers_mut().remove(header::HOST);
+    let path = request.uri().path_and_query().map_or("/", |path| path.as_str());
+    *request.uri_mut() = Uri::builder()
+        .scheme("https")
+        .authority(host.as_ref().map_or(&[][..], |host| host.as_bytes()))
+        .path_and_query(path)
+        .build()?;
+    Ok(())
 }
 
 impl KeptConnections {
@@ -199,57 +203,6 @@ impl KeptConnections {
 
 fn lock(kept: &Mutex<KeptConnections>) -> MutexGuard<'_, KeptConnections> {
     kept.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-type BoxError = Box<dyn std::error::Error + Send + Sync>;
-type ConnectFuture<T> = Pin<Box<dyn Future<Output = Result<T, BoxError>> + Send>>;
-
-/// A connector with a time limit, and with TLS if the upstream's scheme asks for it.
-#[derive(Clone, Debug)]
-struct TimedConnector {
-    connector: HttpsConnector<UpstreamConnector>,
-    patience: Duration,
-}
-
-impl tower::Service<Uri> for TimedConnector {
-    type Response = MaybeHttpsStream<TokioIo<Connection>>;
-    type Error = BoxError;
-    type Future = ConnectFuture<Self::Response>;
-
-    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
-        self.connector.poll_ready(cx)
-    }
-
-    fn call(&mut self, uri: Uri) -> Self::Future {
-        let connecting = tokio::time::timeout(self.patience, self.connector.call(uri));
-        Box::pin(async move {
-            let timed_out = |_| io::Error::new(io::ErrorKind::TimedOut, "there was no connection in time");
-            connecting.await.map_err(timed_out)?
-        })
-    }
-}
-
-/// A connector that always opens TCP connections to the one upstream, whatever host a request names.
-#[derive(Clone, Debug)]
-struct UpstreamConnector(Arc<Upstream>);
-
-impl tower::Service<Uri> for UpstreamConnector {
-    type Response = TokioIo<Connection>;
-    type Error = io::Error;
-    type Future = Pin<Box<dyn Future<Output = io::Result<Self::Response>> + Send>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, _: Uri) -> Self::Future {
-        let upstream = Arc::clone(&self.0);
-        Box::pin(async move {
-            let stream = TcpStream::connect((upstream.host.as_str(), upstream.port)).await?;
-            stream.set_nodelay(true)?;
-            Ok(TokioIo::new(Connection::new(stream)))
-        })
-    }
 }
 
 /// Returns the text of an error with all its causes.

@@ -67,6 +67,7 @@ impl RequestForwarder {
             .take()
             .ok_or_else(|| not_sent("it was forwarded already"))?;
         let mut request = self.request(head, upload).map_err(|why| not_sent(&why))?;
+        let is_upgrade = request.headers().contains_key(header::UPGRADE);
         let client = &self.http_relay.client;
         let stop = &self.http_relay.relay.context.pipeline.stop;
         let stopped = |outcome| NoUpstreamResponse {
@@ -77,7 +78,7 @@ impl RequestForwarder {
         loop {
             let connection = tokio::select! {
                 biased;
-                connection = client.connect() => connection.map_err(|error| self.connect_failure(&*error))?,
+                connection = client.connect(is_upgrade) => connection.map_err(|error| self.connect_failure(&*error))?,
                 () = stop.cancelled() => return Err(stopped(Outcome::Failed)),
             };
             return tokio::select! {
@@ -88,6 +89,7 @@ impl RequestForwarder {
                         continue;
                     }
                     Err(SendError::Broken(error)) => Err(self.send_failure(&error)),
+                    Err(SendError::Invalid(why)) => Err(not_sent(&format!("the request cannot be forwarded: {why}"))),
                     Ok(response) => Ok(response),
                 },
                 () = self.silence() => Err(NoUpstreamResponse {

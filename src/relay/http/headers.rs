@@ -46,7 +46,7 @@ pub(super) fn response(head: &mut http::response::Parts, upstream: &Upstream, ba
 /// Returns whether the body of a response ends only when its connection closes.
 pub(super) fn ends_with_connection(head: &http::response::Parts) -> bool {
     let framed = [header::CONTENT_LENGTH, header::TRANSFER_ENCODING];
-    !framed.iter().any(|name| head.headers.contains_key(name))
+    head.version != http::Version::HTTP_2 && !framed.iter().any(|name| head.headers.contains_key(name))
 }
 
 /// Returns the part of a URL behind the upstream's base path; none if it leads elsewhere. The URL may be absolute or only a path.

@@ -7,6 +7,7 @@
 mod client;
 mod comparison;
 mod connection;
+mod connector;
 mod download;
 mod forward;
 mod headers;
