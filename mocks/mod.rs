@@ -10,6 +10,7 @@ pub mod stripe;
 pub mod webhook;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crate::attempt::{HttpMock, Outbox as _, Provider as _, ProviderInfo, ProviderSetting, ProviderSettings};
@@ -58,6 +59,8 @@ pub struct Mocks {
     pub http: Arc<[Arc<dyn HttpMock>]>,
     /// The hosts that they play, each with the index of its provider.
     hosts: Arc<[(HostPattern, usize)]>,
+    /// Whether a relay has taken the name of the HTTP provider with this index, which then serves nothing.
+    replaced: Arc<[AtomicBool]>,
     /// The stand-ins for all other hosts, if they are wanted.
     pub stand_ins: Option<StandIns>,
     /// The mail sink.
@@ -92,6 +95,7 @@ impl Mocks {
         });
         Self {
             hosts: hosts.collect(),
+            replaced: http.iter().map(|_| AtomicBool::new(false)).collect(),
             http: http.into(),
             stand_ins: settings.stand_in.then(|| StandIns::new(ledger.clone())),
             smtp: Arc::new(smtp::MailSink::new(ledger.clone())),
@@ -101,10 +105,29 @@ impl Mocks {
         }
     }
 
+    /// Turns off the HTTP provider of this name, because a relay has taken the name.
+    pub(crate) fn replace(&self, name: &str) {
+        if let Some(index) = self.http.iter().position(|mock| mock.info().name == name) {
+            self.replaced[index].store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Returns whether a relay has taken this provider's name.
+    pub(crate) fn is_replaced(&self, mock: &Arc<dyn HttpMock>) -> bool {
+        let mut all = self.http.iter().zip(self.replaced.iter());
+        all.any(|(own, replaced)| replaced.load(Ordering::Relaxed) && Arc::ptr_eq(own, mock))
+    }
+
+    /// Iterates over the HTTP providers that no relay has replaced.
+    fn active(&self) -> impl Iterator<Item = &Arc<dyn HttpMock>> {
+        let all = self.http.iter().zip(self.replaced.iter());
+        all.filter_map(|(mock, replaced)| (!replaced.load(Ordering::Relaxed)).then_some(mock))
+    }
+
     /// Returns the description of each provider. Stand-ins are among them as soon as a client has named their host.
     #[must_use]
     pub fn info(&self) -> Vec<&'static ProviderInfo> {
-        let http = self.http.iter().map(|mock| mock.info());
+        let http = self.active().map(|mock| mock.info());
         let stand_ins = self.stand_ins.iter().flat_map(StandIns::info);
         http.chain([self.smtp.info(), self.stripe_webhooks.info()])
             .chain(stand_ins)
@@ -130,15 +153,17 @@ impl Mocks {
             [] => vec![format!("/{}", info.name)],
             paths => paths.iter().map(|path| (*path).to_owned()).collect(),
         };
-        self.http.iter().flat_map(|mock| paths(mock.info())).collect()
+        self.active().flat_map(|mock| paths(mock.info())).collect()
     }
 
     /// Finds the provider that plays a host.
     #[must_use]
     pub fn by_host(&self, host: &str) -> Option<&Arc<dyn HttpMock>> {
         let host = host.to_ascii_lowercase();
-        let (_, index) = self.hosts.iter().find(|(pattern, _)| pattern.matches(&host))?;
-        Some(&self.http[*index])
+        let matching = self.hosts.iter().filter(|(pattern, _)| pattern.matches(&host));
+        matching
+            .map(|(_, index)| &self.http[*index])
+            .find(|mock| !self.is_replaced(mock))
     }
 
     /// Returns the stand-in for a host that no provider plays; none if stand-ins are not wanted or not for this host. Its name differs from
@@ -155,7 +180,7 @@ impl Mocks {
     /// not see: `/NAME`, or nothing if it has paths of its own.
     #[must_use]
     pub fn by_path<'p>(&self, path: &'p str) -> Option<(&Arc<dyn HttpMock>, &'p str)> {
-        self.http.iter().find_map(|mock| match mock.info() {
+        self.active().find_map(|mock| match mock.info() {
             info if info.paths.is_empty() => {
                 let end = info.name.len() + 1;
                 let is_named =

@@ -36,6 +36,7 @@ pub mod client;
 mod compression;
 pub mod config;
 pub mod deliver;
+mod deprecated;
 pub mod drill;
 pub mod duration;
 pub mod expect;
@@ -54,6 +55,7 @@ pub mod server;
 pub mod store;
 pub mod suite;
 
+use deprecated::renamed;
 pub use suite::Suite;
 
 #[path = "../mocks/mod.rs"]

@@ -3,6 +3,7 @@
 mod addresses;
 mod builder;
 mod provider_files;
+mod relay_names;
 mod stripe_webhook;
 
 use std::sync::Arc;
@@ -28,6 +29,17 @@ pub use stripe_webhook::StripeWebhook;
 pub use crate::net::{AllowedOrigin, ConnectionLimits, ListenAddress};
 pub use crate::server::smtp::{AuthMechanism, SmtpSettings};
 pub use crate::server::{AllowedHost, DirectConnector, HostConnector, ListenerKind};
+
+crate::renamed! {
+    use Kind = ListenerKind;
+    type Listen = ListenAddress;
+    type Limits = ConnectionLimits;
+    type Offer = SmtpSettings;
+    use Mechanism = AuthMechanism;
+    type AllowHost = AllowedHost;
+    use Connect = HostConnector;
+    use Direct = DirectConnector;
+}
 
 /// How long a stop waits for running tasks.
 const STOP_TIMEOUT: Duration = Duration::from_millis(800);

@@ -57,6 +57,10 @@ pub use reset::reset_state;
 pub use seed::initial_state;
 pub use stats::{StatsReport, stats};
 
+crate::renamed! {
+    type Stats = StatsReport;
+}
+
 /// The largest allowed body of an admin call, in bytes.
 pub const MAX_BODY_BYTES: u64 = 10 << 20;
 

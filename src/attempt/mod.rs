@@ -62,3 +62,12 @@ pub use scheduler::{SCHEDULE, ScheduledProvider, Scheduler, WakeHandler};
 pub use seed::{InvalidField, PutResult, SeedProvider, SeedResource};
 
 pub use crate::ledger::hash;
+
+crate::renamed! {
+    type Holds = HoldRegistry;
+    type Held = HeldAttempt;
+    type Notice = HoldEvent;
+    use Ended = HoldEnd;
+    type Gathered = BarrierProgress;
+    type About = ProviderInfo;
+}

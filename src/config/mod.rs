@@ -31,6 +31,12 @@ pub use crate::suite::ListenAddress;
 pub use crate::suite::{AllowedHost, AllowedOrigin};
 pub use crate::suite::{AuthMechanism, SmtpSettings, StripeWebhook};
 
+crate::renamed! {
+    type Listen = ListenAddress;
+    type AllowHost = AllowedHost;
+    use Mechanism = AuthMechanism;
+}
+
 /// The validated configuration.
 #[derive(Clone, Debug)]
 #[non_exhaustive]

@@ -32,6 +32,10 @@ pub use target::{DeliveryTarget, InvalidUrl};
 
 use std::time::Duration;
 
+crate::renamed! {
+    type NoRoots = CertificateError;
+}
+
 /// The default time limit of one request. It applies to connecting, and again from sending to the end of the answer.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
 /// The most bytes that are read of an answer's head, and of its body.

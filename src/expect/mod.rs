@@ -32,6 +32,17 @@ pub use problem::ExpectationProblem;
 pub use report::{AttemptList, AttemptSummary, Difference, ExpectReport, ExpectationResult, WaitEnd};
 pub use subject::{Subject, Tally};
 
+crate::renamed! {
+    type Options = ExpectOptions;
+    type Verdict = ExpectReport;
+    use Error = ExpectError;
+    type Problem = ExpectationProblem;
+    use Ended = WaitEnd;
+    type Judged = ExpectationResult;
+    type Attempt = AttemptSummary;
+    type Attempts = AttemptList;
+}
+
 /// The maximum number of expectations per call.
 pub const MAX_EXPECTATIONS: usize = 100;
 /// The maximum of `timeout` and of `watch`.

@@ -44,3 +44,11 @@ pub use rule::{
 pub use rules::{MAX_API_RULES, MatchedRules, RuleSource, Rules};
 pub use short_form::read_rules;
 pub use view::{NearMiss, RuleTotals, RuleView};
+
+crate::renamed! {
+    use Source = RuleSource;
+    use How = LossKind;
+    use Point = FaultPoint;
+    type Totals = RuleTotals;
+    type Known = KnownProvider;
+}

@@ -28,3 +28,13 @@ pub use outcome::{Class, Fate, Outcome};
 pub use reply::{Content, RenderBody, Reply};
 pub use text::escape_non_utf8;
 pub use unmatched::{NameCounts, UnmatchedRequests};
+
+crate::renamed! {
+    type Limits = JournalLimits;
+    type Summary = ProviderCounts;
+    type Body = StoredBody;
+    type Answered = RecordedResponse;
+    use Recorded = RecordedContent;
+    type Fired = FiredRule;
+    type Relayed = RelayRecord;
+}

@@ -21,6 +21,11 @@ pub use capacity::Capacity;
 pub use http::cors::AllowedOrigin;
 pub use listen::ListenAddress;
 
+crate::renamed! {
+    type Listen = ListenAddress;
+    type Limits = ConnectionLimits;
+}
+
 /// Limits on what clients may send and keep open.
 #[derive(Clone, Copy, Debug)]
 pub struct ConnectionLimits {

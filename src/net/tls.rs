@@ -18,6 +18,10 @@ use rustls::sign::CertifiedKey;
 use self::bounded::BoundedMap;
 use self::issue::{CertificateIssuer, CertificateSubject};
 
+crate::renamed! {
+    type Authority = CertificateAuthority;
+}
+
 /// How many certificates, and how many server configurations, are cached. Beyond that the oldest is dropped.
 const CACHE_SIZE: usize = 1_000;
 

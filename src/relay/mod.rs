@@ -23,7 +23,18 @@ mod tls;
 mod upstream;
 
 pub(crate) use http::{HttpRelay, ProxyClient};
+pub(crate) use relays::MockNames;
 pub use relays::{BoundRelay, IsMock, MAX_RELAYS, Relay, RelayRegistry, RelayStartError};
 pub use spec::{FORM, InvalidRelay, RelaySpec};
 pub use tls::{UpstreamTls, UpstreamTlsError};
 pub use upstream::{SslMode, Upstream, UpstreamScheme};
+
+crate::renamed! {
+    type Spec = RelaySpec;
+    type Relays = RelayRegistry;
+    use StartError = RelayStartError;
+    type RootsError = UpstreamTlsError;
+    use Wrong = InvalidRelay;
+    use Scheme = UpstreamScheme;
+    type Bound = BoundRelay;
+}

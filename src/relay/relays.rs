@@ -60,13 +60,30 @@ impl std::fmt::Debug for RelayRegistry {
 struct Shared {
     context: ServerContext,
     upstream_tls: UpstreamTls,
-    /// Tells the names of the mocks, which no relay may take.
-    is_mock: IsMock,
+    mock_names: Box<dyn MockNames>,
     registry: Mutex<RegistryState>,
 }
 
 /// A function that tells whether a mock has a name.
 pub type IsMock = Box<dyn Fn(&str) -> bool + Send + Sync>;
+
+/// The names of the mocks. A relay and a mock never share one, because counts are kept by name.
+pub(crate) trait MockNames: Send + Sync {
+    /// Checks that a relay may have this name, or says why not.
+    fn check(&self, name: &str) -> Result<(), String>;
+
+    /// Gives a name that passed the check to a relay.
+    fn give_up(&self, _name: &str) {}
+}
+
+impl MockNames for IsMock {
+    fn check(&self, name: &str) -> Result<(), String> {
+        match self(name) {
+            true => Err(format!("`{name}` is a mock's name; call the relay otherwise")),
+            false => Ok(()),
+        }
+    }
+}
 
 #[derive(Debug, Default)]
 struct RegistryState {
@@ -118,10 +135,15 @@ impl RelayRegistry {
     /// Creates an empty registry; no relay may have a name for which `is_mock` returns true.
     #[must_use]
     pub fn new(context: ServerContext, upstream_tls: UpstreamTls, is_mock: IsMock) -> Self {
+        Self::beside(context, upstream_tls, is_mock)
+    }
+
+    /// Creates an empty registry beside these mocks.
+    pub(crate) fn beside(context: ServerContext, upstream_tls: UpstreamTls, mocks: impl MockNames + 'static) -> Self {
         Self(Arc::new(Shared {
             context,
             upstream_tls,
-            is_mock,
+            mock_names: Box::new(mocks),
             registry: Mutex::default(),
         }))
     }
@@ -153,6 +175,7 @@ impl RelayRegistry {
         let mut registry = self.lock();
         // Checked again: another relay may have been started meanwhile.
         self.check(&registry, &spec).map_err(RelayStartError::Refused)?;
+        self.0.mock_names.give_up(&spec.name);
         let previous = registry.known.get(&spec.name);
         let info = previous.map_or_else(|| info(&spec), |previous| previous.info);
         let relay = Arc::new(Relay {
@@ -252,9 +275,7 @@ impl RelayRegistry {
 
     fn check(&self, registry: &RegistryState, spec: &RelaySpec) -> Result<(), String> {
         let name = &spec.name;
-        if (self.0.is_mock)(name) {
-            return Err(format!("`{name}` is a mock's name; call the relay otherwise"));
-        }
+        self.0.mock_names.check(name)?;
         if registry.running.contains_key(name) {
             return Err(format!(
                 "a relay `{name}` runs already; stop it first, or call this one otherwise"

@@ -15,6 +15,14 @@ use http::route::Router;
 pub use accept::{ListenerKind, PortInUse, SuiteListener};
 pub use proxy::{AllowedHost, DirectConnector, ForwardProxy, HostConnector};
 
+crate::renamed! {
+    use Kind = ListenerKind;
+    type AllowHost = AllowedHost;
+    use Connect = HostConnector;
+    use Direct = DirectConnector;
+    type TakenPort = PortInUse;
+}
+
 /// The state that all connections to the suite's own listeners share.
 #[derive(Debug)]
 pub struct SuiteContext {

@@ -45,6 +45,15 @@ pub(crate) use world::{KeyReservation, World};
 use worlds::Worlds;
 pub use worlds::{MAX_SCOPES, NoRoom};
 
+crate::renamed! {
+    type TooManyScopes = NoRoom;
+}
+
+/// The former unit struct, as a value and a pattern.
+#[deprecated = "renamed to `NoRoom::Scopes`"]
+#[expect(non_upper_case_globals, reason = "the name is released")]
+pub const TooManyScopes: NoRoom = NoRoom::Scopes;
+
 /// The error that the world was reset since the attempt began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the scope was reset while this was in flight")]

@@ -8,6 +8,7 @@ use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::relay_names::RelayNames;
 use super::{
     Addresses, AllowedHost, AllowedOrigin, ConnectionLimits, HostConnector, ListenAddress, ListenerKind, SmtpSettings,
     StartError, StripeWebhook, Suite, lines, provider_files, read_rules,
@@ -165,6 +166,20 @@ impl Builder {
         self
     }
 
+    /// Makes the order API reject a call without an Idempotency-Key.
+    #[deprecated = "set `orders_require_key` in `MockSettings::declared`"]
+    pub fn orders_require_key(mut self, required: bool) -> Self {
+        *self.mocks.declared.switch_mut("orders_require_key") = required;
+        self
+    }
+
+    /// Lets Stripe's search find what was written only so long after, on the scope's clock.
+    #[deprecated = "set `stripe_search_lag` in `MockSettings::declared`"]
+    pub fn stripe_search_lag(mut self, lag: Duration) -> Self {
+        *self.mocks.declared.time_mut("stripe_search_lag") = lag.try_into().unwrap_or(time::Duration::MAX);
+        self
+    }
+
     /// Adds the provider that a TOML file describes.
     pub fn provider_file(mut self, file: impl Into<PathBuf>) -> Self {
         self.provider_files.push(file.into());
@@ -262,7 +277,6 @@ impl Builder {
         let mut mocks = Mocks::new(&ledger, &self.mocks);
         mocks.origins = AllowedOrigins::new(&self.origins);
         mocks.tunnel_delay = self.tunnel_delay;
-        self.check_allowed_hosts(&mocks)?;
         let objects = SeedableObjects::new(&mocks.http);
         let initial_state = self.initial_state(&objects)?;
         let stop = CancellationToken::new();
@@ -292,20 +306,17 @@ impl Builder {
         };
         let http_sender = HttpSender::new(std::mem::take(&mut self.allowed), [context.authority.pem()])?
             .until(context.pipeline.stop.clone());
-        let is_mock = {
-            let mocks = mocks.clone();
-            move |name: &str| admin::DELIVERIES.name == name || mocks.info().iter().any(|info| info.name == name)
-        };
-        let relays = RelayRegistry::new(
+        let relays = RelayRegistry::beside(
             context.clone(),
             UpstreamTls::open(self.upstream_ca.as_deref())?,
-            Box::new(is_mock),
+            RelayNames::new(&mocks, &self.mocks, &context.pipeline.store),
         );
         let mut bound_relays = Vec::new();
         let relay_scopes: Vec<Scope> = self.relays.iter().filter_map(|spec| spec.scope.clone()).collect();
         for spec in std::mem::take(&mut self.relays) {
             bound_relays.push(relays.bind(spec).await?);
         }
+        self.check_allowed_hosts(&mocks)?;
         self.arm(&context.pipeline.rules, &admin::catalog(&mocks, &relays))?;
         // Scopes in the settings are exempt from the limit of scopes, so that they exist however many others a run makes.
         let store = &context.pipeline.store;

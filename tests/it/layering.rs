@@ -4,7 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The modules, each with its height: a module may use what is lower, and its own.
-const HEIGHTS: [(&str, u8); 24] = [
+const HEIGHTS: [(&str, u8); 25] = [
+    ("deprecated", 13),
     ("fuzzing", 13),
     ("cli", 12),
     ("config", 11),
@@ -95,7 +96,10 @@ fn imports_go_one_way() {
         }
         for used in uses(&fs::read_to_string(&file).unwrap()) {
             let target = used.split("::").next().unwrap();
-            // The crate's root re-exports the suite.
+            // The crate's root re-exports the suite, and the macro for former names.
+            if target == "renamed" {
+                continue;
+            }
             let target = if target == "Suite" { "suite" } else { target };
             if target == "mocks" && provider.is_some() {
                 let other = used.split("::").nth(1);

@@ -67,7 +67,11 @@ impl<'m> Router<'m> {
         };
         if let Some((mock, scope)) = fixed {
             return Ok(Route {
-                owner: RouteOwner::Mock(mock),
+                // A tunnel may be older than the relay that took its provider's name.
+                owner: match self.mocks.is_replaced(&mock) {
+                    true => RouteOwner::Nobody,
+                    false => RouteOwner::Mock(mock),
+                },
                 scope: header_scope(head).or_else(credential).transpose()?.or(scope),
                 path: if full_path.is_empty() { "/" } else { full_path }.to_owned(),
                 base_path: String::new(),

@@ -23,6 +23,11 @@ mod session;
 pub use auth::AuthMechanism;
 pub(crate) use connection::serve;
 
+crate::renamed! {
+    type Offer = SmtpSettings;
+    use Mechanism = AuthMechanism;
+}
+
 /// The settings of SMTP sessions.
 #[derive(Clone, Debug)]
 pub struct SmtpSettings {
