@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 /// Fields whose values may be numbers. All other values stay strings, even if they look like numbers.
-const NUMBERS: [&str; 6] = ["barrier", "bytes", "status", "on", "copies", "behind"];
+const NUMBERS: [&str; 7] = ["after", "barrier", "bytes", "status", "on", "copies", "behind"];
 
 /// Reads a rule or a list of rules, as JSON or in the short form. [`parse_value`](super::parse_value) checks their content.
 ///
@@ -83,8 +83,8 @@ mod tests {
             ]
         );
         assert_eq!(
-            read("reorder; behind=2; copies=3").unwrap(),
-            [json!({"mode": "reorder", "behind": 2, "copies": 3})]
+            read("reorder; behind=2; copies=3; after=100").unwrap(),
+            [json!({"mode": "reorder", "behind": 2, "copies": 3, "after": 100})]
         );
         assert_eq!(
             read("pass; on=[1, 3]").unwrap(),
