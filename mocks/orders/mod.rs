@@ -54,7 +54,7 @@ static ABOUT: ProviderInfo = ProviderInfo {
     settings: &[ProviderSetting {
         name: REQUIRE_KEY,
         kind: ProviderSettingKind::Switch,
-        help: "Refuse an order without an Idempotency-Key (400)",
+        help: "Reject an order without an Idempotency-Key (400)",
     }],
     ..ProviderInfo::DEFAULT
 };

@@ -66,7 +66,7 @@ const SEARCH_LAG: &str = "stripe_search_lag";
 const SETTINGS: &[ProviderSetting] = &[ProviderSetting {
     name: SEARCH_LAG,
     kind: ProviderSettingKind::Time,
-    help: "Let Stripe's search find what was written only so long after, on the scope's clock; lists and look-ups find it at once",
+    help: "Let Stripe's search find what was written only so long after, on the scope's clock; lists and reads by id find it at once",
 }];
 
 /// The Stripe provider. All its state is in the store.

@@ -46,7 +46,7 @@ An expectation is NAME OPERATOR NUMBER, with ==, !=, <=, >=, < or >. A NAME is
   unmatched, faults.armed, faults.fired
 or the expectation is 'faults all fired': there is a rule, and each has fired at least once.
 
-Exit codes: 0 all hold; 1 not all hold; 2 an expectation cannot be read, or the suite cannot be reached.";
+Exit codes: 0 all hold; 1 not all hold; 2 an expectation cannot be read, or the server cannot be reached.";
 
 impl Assert {
     pub(super) async fn run(self, console: &mut Console<'_>) -> Result<CommandOutcome, CommandError> {

@@ -12,7 +12,7 @@ use super::{CommandError, CommandOutcome, Console};
 /// The certificate goes to standard output and the explanation to standard error, so that `ackdrop ca > ca.pem` writes a valid file.
 #[derive(Debug, clap::Args)]
 pub struct Ca {
-    /// Read the certificate from the folder of `serve --ca DIR`, without a running suite
+    /// Read the certificate from the folder of `serve --ca DIR`, without a running server
     #[arg(long, value_name = "DIR")]
     ca: Option<PathBuf>,
     #[command(flatten)]

@@ -36,7 +36,7 @@ pub struct Deliver {
     /// How many copies of each event
     #[arg(long, value_name = "COUNT", default_value_t = 1)]
     copies: u64,
-    /// The time between two copies, such as 250ms; it does not wait for an answer
+    /// The time between two copies, such as 250ms; it does not wait for a response
     #[arg(long, value_name = "TIME")]
     spacing: Option<String>,
     /// Send one event after the other, in this order: given, reverse, shuffle, or their numbers from 0, such as 2,0,1

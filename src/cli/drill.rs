@@ -22,9 +22,6 @@ use crate::deliver::{AllowedHosts, DeliveryTarget, HttpSender};
 use crate::drill::{self, Cell, CellName, Progress, Report, Trigger, WorkerCommands};
 
 /// The arguments of `ackdrop drill`.
-///
-/// Runs your workflow as it is, sees which charges, mails and other writes it makes, then loses each answer in turn, and prints how often each
-/// thing really happened. Each {run} in the URL, the body, a header or the command becomes a new number, so that every run is a new order.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Drill {
@@ -46,8 +43,8 @@ pub struct Drill {
     /// Try it on a small shop inside this program
     #[arg(long, conflicts_with_all = ["workflow", "command", "url"])]
     demo: bool,
-    /// Run only this cell, such as 2:no-answer, or twins; repeatable
-    #[arg(long, value_name = "CELL")]
+    /// Run only this scenario, such as 2:no-answer, or `twins` for concurrent duplicates; repeatable
+    #[arg(long, value_name = "SCENARIO")]
     only: Vec<CellName>,
     /// Let the event come only once, even if the workflow ends in an error
     #[arg(long)]
@@ -86,13 +83,16 @@ pub struct Drill {
 }
 
 const EXAMPLES: &str = "\
+A baseline run shows which charges, emails and other writes the workflow makes. Then each response is lost in turn.
+
 Examples:
   ackdrop drill --demo
   ackdrop drill http://localhost:5678/webhook/order -d '{\"order\": \"{run}\", \"email\": \"b@example.com\"}'
   ackdrop drill -- python worker.py '{run}'
   ackdrop drill workflow.json
 
-It uses the suite at --url, else the one on port 8080, else one of its own. A command gets the variables of `ackdrop env`.
+Each {run} in the URL, the body, a header or the command becomes a new number, so that every run is a new order.
+The drill uses the ackdrop at --url, else the one on port 8080, else one of its own. A command gets the variables of `ackdrop env`.
 
 Exit codes: 0 nothing happened too often; 1 something did; 2 the drill could not run.";
 

@@ -23,10 +23,14 @@ const SYSTEM_CAS: [&str; 3] = [
     "/etc/ssl/cert.pem",
 ];
 
+const EXAMPLES: &str = "\
+Examples:
+  eval \"$(ackdrop env)\"            set the variables in this shell
+  ackdrop env -- node worker.js    run one command with them";
+
 /// The arguments of `ackdrop env`.
-///
-/// Prints lines for a shell: eval "$(ackdrop env)". Or runs one command with these variables: ackdrop env -- node worker.js
 #[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
 pub struct Env {
     /// A command to run with these variables
     #[arg(last = true, value_name = "COMMAND")]

@@ -22,7 +22,7 @@ pub struct Faults {
 
 #[derive(Debug, Subcommand)]
 enum FaultsCommand {
-    /// Arm rules; if one of them is wrong, none is armed
+    /// Add rules; if one of them is wrong, none is added
     Add {
         /// A rule as JSON, or in short: 'drop-after-commit; how=reset; on=1'. `-` reads standard input: JSON, or one short rule per line
         #[arg(value_name = "RULE", required = true)]

@@ -44,7 +44,7 @@ enum HoldsCommand {
         /// How `--then drop` ends the connection: close, reset, hang or truncate
         #[arg(long, value_name = "HOW")]
         how: Option<String>,
-        /// How many bytes of the answer are sent with `--how truncate`
+        /// How many bytes of the response are sent with `--how truncate`
         #[arg(long, value_name = "COUNT")]
         bytes: Option<u64>,
     },
@@ -61,7 +61,7 @@ enum HoldsCommand {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum ReleaseChoice {
-    /// The answer
+    /// The response
     Answer,
     /// Nothing: the connection ends
     Drop,

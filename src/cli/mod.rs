@@ -32,12 +32,12 @@ pub use self::console::{CommandError, CommandOutcome, Console};
 pub use self::flags::Flags;
 pub use self::output::Output;
 
-/// Plays the services that your program calls, counts every side effect, and loses answers where you tell it to.
+/// Mocks the services that your program calls, counts every side effect, and loses responses where you tell it to.
 ///
-/// ackdrop plays a payment API, an order API, a mail server and a webhook target. Let your program call it, and let it lose an
-/// answer after it has done the work. Then ask how often the side effect really happened: zero times, once, or twice.
+/// ackdrop mocks Stripe, an SMTP server, webhook targets, Google, Slack, OpenAI and more. Point your program at it, and let it lose a
+/// response after the work is done. Then ask how often the side effect really happened: zero times, once, or twice.
 ///
-/// Without a command it runs the suite; the options below are those of `serve`.
+/// Without a command it starts the server, with the web UI at <http://localhost:8080>. The options below are those of `serve`.
 #[derive(Debug, Parser)]
 #[command(name = "ackdrop", version, args_conflicts_with_subcommands = true, after_help = EXAMPLES)]
 pub struct Cli {
@@ -57,18 +57,18 @@ Values:
 
 Examples:
   ackdrop drill --demo                                       find what a small shop does twice
-  ackdrop                                                    run the suite on its usual ports
-  ackdrop faults add 'drop-after-commit; how=reset; on=1'    lose the next accepted answer
+  ackdrop                                                    start the server on its default ports
+  ackdrop faults add 'drop-after-commit; how=reset; on=1'    lose the next response to a write
   ackdrop stats                                              how often did it really happen?
-  ackdrop assert 'stripe.charge == 1' --watch 3s             wait until it is so, and look for late effects
+  ackdrop assert 'stripe.charge == 1' --watch 3s             wait for it, and watch for late effects
   ackdrop reset                                              begin again at zero
 
-Exit codes: 0 fine; 1 the suite said no, or the answer is no; 2 wrong usage, or the suite cannot be reached.";
+Exit codes: 0 success; 1 the server rejected the call, or a check failed; 2 wrong usage, or the server cannot be reached.";
 
 /// A command.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Run the suite (the default command)
+    /// Start the server (the default command)
     ///
     /// Runs until SIGINT or SIGTERM.
     #[command(after_help = EXAMPLES)]
@@ -87,9 +87,9 @@ pub enum Command {
 /// A command for a running suite.
 #[derive(Debug, Subcommand)]
 pub enum SuiteCommand {
-    /// Find out where your workflow does something twice: it runs again and again, and each time one answer is lost
+    /// Find out where your workflow does something twice: it runs again and again, and each time one response is lost
     Drill(Box<drill::Drill>),
-    /// Print the variables that lead a program to the suite, or run one with them
+    /// Print the variables that point a program at ackdrop, or run one with them
     Env(env::Env),
     /// Let a program call a real service once, and write a provider file from what came back
     Record(record::Record),
@@ -99,7 +99,7 @@ pub enum SuiteCommand {
     Assert(assert::Assert),
     /// Show every attempt, one per line
     Events(events::Events),
-    /// Arm, list and clear fault rules
+    /// Add, list and clear fault rules
     Faults(faults::Faults),
     /// List and release the attempts that a fault holds
     Holds(holds::Holds),
@@ -111,7 +111,7 @@ pub enum SuiteCommand {
     Relays(relays::Relays),
     /// Clear state, counts and the rules added at run time, for all scopes or one
     Reset(reset::Reset),
-    /// Check whether the suite takes requests: exit code 0 or 1
+    /// Check whether the server accepts requests: exit code 0 or 1
     Ready(ready::Ready),
     /// Print the certificate that clients must trust, as PEM
     Ca(ca::Ca),

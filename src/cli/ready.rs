@@ -16,7 +16,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The arguments of `ackdrop ready`.
 #[derive(Debug, clap::Args)]
 pub struct Ready {
-    /// How long to wait until the suite is ready
+    /// How long to wait until the server is ready
     #[arg(long, value_name = "TIME", default_value = "0s", value_parser = duration)]
     timeout: Duration,
     #[command(flatten)]

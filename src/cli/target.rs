@@ -12,7 +12,7 @@ const DEFAULT_URL: &str = "http://127.0.0.1:8080";
 /// The flags that choose the suite, its scope and the form of the output.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(super) struct SuiteTarget {
-    /// Where the suite is: its HTTP listener [env: `ACKDROP_URL`] [default: <http://127.0.0.1:8080>]
+    /// The URL of the server's HTTP listener [env: `ACKDROP_URL`] [default: <http://127.0.0.1:8080>]
     #[arg(
         long,
         global = true,
@@ -20,7 +20,7 @@ pub(super) struct SuiteTarget {
         help = "Where the suite is: its HTTP listener [env: ACKDROP_URL] [default: http://127.0.0.1:8080]"
     )]
     pub(super) url: Option<String>,
-    /// Only this scope's world [env: `ACKDROP_SCOPE`] [default: all of them]
+    /// Only this scope [env: `ACKDROP_SCOPE`] [default: all of them]
     #[arg(
         long,
         global = true,
@@ -28,7 +28,7 @@ pub(super) struct SuiteTarget {
         help = "Only this scope's world [env: ACKDROP_SCOPE] [default: all of them]"
     )]
     pub(super) scope: Option<String>,
-    /// The suite's --admin-token [env: `ACKDROP_ADMIN_TOKEN`]
+    /// The server's --admin-token [env: `ACKDROP_ADMIN_TOKEN`]
     #[arg(
         long,
         global = true,
@@ -36,7 +36,7 @@ pub(super) struct SuiteTarget {
         help = "The suite's --admin-token [env: ACKDROP_ADMIN_TOKEN]"
     )]
     pub(super) token: Option<String>,
-    /// Print the suite's JSON, for machines
+    /// Print JSON for machines
     #[arg(long, global = true)]
     pub(super) json: bool,
 }

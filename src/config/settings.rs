@@ -86,41 +86,41 @@ pub static SETTINGS: LazyLock<Vec<Setting>> = LazyLock::new(|| {
 
 #[rustfmt::skip]
 fn own_settings() -> Vec<Setting> { vec![
-    row("http", LISTENERS, "ADDR", "127.0.0.1:8080", "Listen for HTTP: the providers, and the admin API under /_… Repeatable; `off` turns it off, port 0 takes a free one", SettingKind::Listeners(|c| &mut c.http)),
-    row("https", LISTENERS, "ADDR", "127.0.0.1:8443", "Listen for HTTPS: the same, with a certificate for any name from the suite's own CA", SettingKind::Listeners(|c| &mut c.https)),
-    row("smtp", LISTENERS, "ADDR", "127.0.0.1:1025", "Listen for SMTP: a sink that takes every mail", SettingKind::Listeners(|c| &mut c.smtp)),
+    row("http", LISTENERS, "ADDR", "127.0.0.1:8080", "Listen for HTTP: the mocks, the web UI, and the admin API under /_… Repeatable; `off` turns it off, port 0 takes a free one", SettingKind::Listeners(|c| &mut c.http)),
+    row("https", LISTENERS, "ADDR", "127.0.0.1:8443", "Listen for HTTPS: the same, with a certificate for any name from ackdrop's own CA", SettingKind::Listeners(|c| &mut c.https)),
+    row("smtp", LISTENERS, "ADDR", "127.0.0.1:1025", "Listen for SMTP: a sink that accepts every email", SettingKind::Listeners(|c| &mut c.smtp)),
     row("smtps", LISTENERS, "ADDR", "127.0.0.1:1465", "Listen for SMTP inside TLS", SettingKind::Listeners(|c| &mut c.smtps)),
     row("relay", LISTENERS, "RELAY", "", "Relay to a real provider, counted and with faults: name=LISTEN,UPSTREAM[;option=value]…, as in pay=127.0.0.1:9000,https://api.example.com. Repeatable", SettingKind::Relays(|c| &mut c.relays)),
     row("upstream_ca", LISTENERS, "FILE", "", "Let relays trust the certificates of this PEM file too, beside the public authorities", SettingKind::Path(|c| &mut c.upstream_ca)),
-    row("allow_host", GENERAL, "HOST", "", "Let clients of the forward proxy through to this host (a name, an address, or *.example.com); any other host that the suite does not play is refused. Repeatable", SettingKind::ProxyHosts(|c| &mut c.allow_host)),
+    row("allow_host", GENERAL, "HOST", "", "Let clients of the forward proxy through to this host (a name, an address, or *.example.com); any other host that is not mocked is rejected. Repeatable", SettingKind::ProxyHosts(|c| &mut c.allow_host)),
     row("tunnel_delay", GENERAL, "TIME", "50ms", "Pause so long before the TLS handshake in a tunnel of the forward proxy, as a distant host would; Node drops a connection whose server replies at once", SettingKind::Delay(|c| &mut c.tunnel_delay)),
     row("allow_origin", GENERAL, "ORIGIN", "", "Let pages of this origin (such as http://web:3000, or * for all) call the mocks from a browser, besides those on localhost; the admin API stays closed to them. Repeatable", SettingKind::Origins(|c| &mut c.allow_origin)),
-    row("provider", GENERAL, "FILE", "", "Play the provider that this TOML file describes, at its hosts and under /NAME/… Repeatable", SettingKind::Paths(|c| &mut c.provider)),
-    row("stand_in", GENERAL, "BOOL", "false", "Play every other host for clients of the forward proxy: answer {} with status 200, and count each write under the host's name, such as api-example-com", SettingKind::Switch(|c| &mut c.mocks.stand_in)),
-    row("fault", GENERAL, "RULE", "", "Arm a fault rule, as JSON or as 'drop-after-commit; how=reset; on=1'. Repeatable; the file's rules, flags' and the environment's are all armed, in this order", SettingKind::Faults(|c| &mut c.faults)),
-    row("seed", GENERAL, "FILE", "", "Let every scope begin with the objects of this TOML or JSON file, such as a customer cus_123; a reset makes them anew", SettingKind::Seed(|c| &mut c.seed)),
+    row("provider", GENERAL, "FILE", "", "Mock the provider that this TOML file describes, at its hosts and under /NAME/… Repeatable", SettingKind::Paths(|c| &mut c.provider)),
+    row("stand_in", GENERAL, "BOOL", "false", "Turn on the catch-all mock for all other hosts of the forward proxy: respond with {} and status 200, and count each write under the host's name, such as api-example-com", SettingKind::Switch(|c| &mut c.mocks.stand_in)),
+    row("fault", GENERAL, "RULE", "", "Add a fault rule, as JSON or as 'drop-after-commit; how=reset; on=1'. Repeatable; the rules of the file, the flags and the environment all apply, in this order", SettingKind::Faults(|c| &mut c.faults)),
+    row("seed", GENERAL, "FILE", "", "Let every scope begin with the objects of this TOML or JSON file, such as a customer cus_123; a reset restores them", SettingKind::Seed(|c| &mut c.seed)),
     row("config", GENERAL, "FILE", "", "Read settings from this TOML file; its keys are these flags' names with _ for -", SettingKind::Path(|c| &mut c.config)),
     row("ca", GENERAL, "DIR", "", "Keep the certificate authority in this folder, as ca.pem and ca.key; without it a new one is made at each start", SettingKind::Path(|c| &mut c.ca)),
     row("log", GENERAL, "FORM", "text", "Log to standard error as text, json or off", SettingKind::Log(|c| &mut c.log)),
     row("smtp_auth", PROVIDERS, "LIST", "plain,login", "Offer these logins, any password is right: plain, login, cram-md5, xoauth2; `off` offers none", SettingKind::Mechanisms(|c| &mut c.smtp_settings.mechanisms)),
     row("smtp_starttls", PROVIDERS, "BOOL", "false", "Offer STARTTLS on the SMTP listener", SettingKind::Switch(|c| &mut c.smtp_settings.starttls)),
-    row("stripe_webhook", PROVIDERS, "URL", "", "Deliver Stripe's events here, in every scope: URL[;secret=whsec_…][;events=charge.succeeded,…]. Repeatable; a secret that is not given is made, and printed", SettingKind::Webhooks(|c| &mut c.stripe_webhook)),
+    row("stripe_webhook", PROVIDERS, "URL", "", "Deliver Stripe's events here, in every scope: URL[;secret=whsec_…][;events=charge.succeeded,…]. Repeatable; without a secret, one is generated and printed", SettingKind::Webhooks(|c| &mut c.stripe_webhook)),
     row("admin_token", ADMIN, "TOKEN", "", "Ask for this token, as `Authorization: Bearer …`, on every admin call", SettingKind::Secret(|c| &mut c.admin_token)),
-    row("admin_host", ADMIN, "HOST", "", "Serve the admin API under this host name too, besides IPs, localhost and local names. Repeatable", SettingKind::HostNames(|c| &mut c.admin_host)),
+    row("admin_host", ADMIN, "HOST", "", "Serve the whole admin API under this host name too, besides IPs, localhost and local names; counts are served under any name. Repeatable", SettingKind::HostNames(|c| &mut c.admin_host)),
     row("deliver_host", ADMIN, "HOST", "", "Let deliveries go to this host too, by name or address, besides loopback and private addresses. Repeatable", SettingKind::HostNames(|c| &mut c.deliver_host)),
-    row("memory", LIMITS, "SIZE", "", "Stay below this much memory: when it is nearly full, the oldest objects, expired keys, mails and attempts are let go, counts never. By default half of the machine's memory, or three quarters of the container's", SettingKind::Size { least: 64 << 20, field: |c| &mut c.limits.memory }),
-    row("journal_entries", LIMITS, "COUNT", "100000", "Keep this many attempts in the journal; counts never forget", SettingKind::Count { least: 0, field: |c| &mut c.limits.journal_entries }),
-    row("body_memory", LIMITS, "SIZE", "256MiB", "Keep this much of what came in and went out: bodies, headers, mails, deliveries; the oldest go first, counts never", SettingKind::Size { least: 0, field: |c| &mut c.limits.body_memory }),
+    row("memory", LIMITS, "SIZE", "", "Stay below this much memory: when it is nearly full, the oldest objects, expired keys, emails and attempts are evicted, counts never. By default half of the machine's memory, or three quarters of the container's", SettingKind::Size { least: 64 << 20, field: |c| &mut c.limits.memory }),
+    row("journal_entries", LIMITS, "COUNT", "100000", "Keep this many attempts in the journal; the counts stay exact", SettingKind::Count { least: 0, field: |c| &mut c.limits.journal_entries }),
+    row("body_memory", LIMITS, "SIZE", "256MiB", "Keep this much of what came in and went out: bodies, headers, emails, deliveries; the oldest are evicted first, counts never", SettingKind::Size { least: 0, field: |c| &mut c.limits.body_memory }),
     row("arriving_memory", LIMITS, "SIZE", "256MiB", "Hold this much of bodies that are still arriving; past it 503 or 452", SettingKind::Size { least: 1, field: |c| &mut c.limits.arriving_memory }),
-    row("http_body", LIMITS, "SIZE", "10MiB", "Take HTTP bodies up to this size; past it 413", SettingKind::Size { least: 1, field: |c| &mut c.limits.http_body }),
-    row("mail_size", LIMITS, "SIZE", "50MiB", "Take mails up to this size; past it 552", SettingKind::Size { least: 1, field: |c| &mut c.limits.mail_size }),
+    row("http_body", LIMITS, "SIZE", "10MiB", "Accept HTTP bodies up to this size; past it 413", SettingKind::Size { least: 1, field: |c| &mut c.limits.http_body }),
+    row("mail_size", LIMITS, "SIZE", "50MiB", "Accept emails up to this size; past it 552", SettingKind::Size { least: 1, field: |c| &mut c.limits.mail_size }),
     row("connections", LIMITS, "COUNT", "10000", "Keep this many connections open at once; past it 503 or 421, and the admin API alone is served", SettingKind::Count { least: 1, field: |c| &mut c.limits.connections }),
     row("idle_timeout", LIMITS, "TIME", "5m", "Close a connection that is silent for so long", SettingKind::Time(|c| &mut c.limits.idle_timeout)),
     row("hang_cap", LIMITS, "TIME", "30m", "End a hang or a hold after so long", SettingKind::Time(|c| &mut c.limits.hang_cap)),
 ] }
 
 const LISTENERS: &str = "Listeners";
-const GENERAL: &str = "Suite";
+const GENERAL: &str = "General";
 const PROVIDERS: &str = "Providers";
 const ADMIN: &str = "Admin";
 const LIMITS: &str = "Limits";

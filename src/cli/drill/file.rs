@@ -17,10 +17,10 @@ pub(super) struct FileOptions {
     /// The version of n8n for a workflow file, instead of the n8n on the PATH or 2.41.1
     #[arg(long, value_name = "VERSION", requires = "workflow")]
     n8n: Option<String>,
-    /// Your credentials for databases, as `n8n export:credentials --decrypted` writes them; all others are made up
+    /// Your credentials for databases, as `n8n export:credentials --decrypted` writes them; all others are dummies
     #[arg(long, value_name = "FILE", requires = "workflow")]
     credentials: Option<PathBuf>,
-    /// Run a workflow file as it is, and change nothing to reach its writes
+    /// Run a workflow file as it is, without stubbing anything to reach its writes
     #[arg(long, requires = "workflow")]
     no_mending: bool,
 }

@@ -63,7 +63,7 @@ pub fn text(report: &Report, color: bool) -> String {
         .iter()
         .find(|cell| cell.failed() && cell.name.call.is_some())
     {
-        let _ = write!(out, "\nRepeat one:  ackdrop drill --only {} …\n", cell.name);
+        let _ = write!(out, "\nRepeat one:  {}\n", report.repeat(cell.name));
     }
     out
 }
