@@ -216,6 +216,9 @@ async fn what_cannot_be_tested_is_never_green() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stopped_drill_leaves_no_process_no_rule_and_says_what_was_not_tried() {
+    if !crate::support::is_installed("curl") {
+        return;
+    }
     let suite = Suite::builder().start().await.unwrap();
     let url = format!("http://{}", suite.addresses().http().unwrap());
     let folder = tempfile::tempdir().unwrap();
@@ -249,18 +252,10 @@ async fn a_stopped_drill_leaves_no_process_no_rule_and_says_what_was_not_tried()
         .stderr(std::process::Stdio::piped())
         .spawn()
         .unwrap();
-    let id = child.id().unwrap().to_string();
     let mut changed = suite.ledger().subscribe();
     let lost = async { while suite.stats().total.withheld == 0 && changed.changed().await.is_ok() {} };
     within("the lost answer", lost).await;
-    assert!(
-        Command::new("kill")
-            .args(["-INT", &id])
-            .status()
-            .await
-            .unwrap()
-            .success()
-    );
+    crate::support::signal(child.id().unwrap(), rustix::process::Signal::INT);
     let output = within("the end of the drill", child.wait_with_output()).await.unwrap();
     let (out, err) = (
         String::from_utf8_lossy(&output.stdout),

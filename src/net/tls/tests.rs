@@ -77,11 +77,15 @@ fn write_pem(path: &Path, der: &[u8]) {
     .unwrap();
 }
 
-/// Runs an external program. Returns none if it is not installed.
+/// Runs an external program. If it is not installed, reports a skip for `tests/run` and returns none.
 fn foreign(program: &str, args: &[&str]) -> Option<Output> {
     match Command::new(program).args(args).output() {
         Ok(output) => Some(output),
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => None,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+            let line = format!("SKIPPED: a test of certificates needs `{program}`\n");
+            std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes()).unwrap();
+            None
+        }
         Err(error) => panic!("{program}: {error}"),
     }
 }

@@ -135,8 +135,7 @@ impl Served {
     /// Asks it to end, and returns its exit code, how long it took, and what was left of its log.
     fn terminate(mut self) -> (i32, Duration, String) {
         let begun = Instant::now();
-        let id = self.child.id().to_string();
-        assert!(Command::new("kill").args(["-TERM", &id]).status().unwrap().success());
+        crate::support::signal(self.child.id(), rustix::process::Signal::TERM);
         let status = self.child.wait().unwrap();
         let took = begun.elapsed();
         let mut log = String::new();

@@ -7,6 +7,9 @@ const CALL: &str = r#"curl -sS --fail-with-body --noproxy '' -H 'authorization: 
 
 #[test]
 fn what_a_service_answered_is_played_again_without_its_secrets() {
+    if !crate::support::is_installed("curl") {
+        return;
+    }
     let service = Served::start(&["--log", "off"], &[]);
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).display().to_string();

@@ -36,6 +36,7 @@ async fn check(commands: &[&str], rows: i64, writes: u64, outcomes: &[Outcome]) 
 use Outcome::{Accepted, Incomplete, Read, Refused};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn several_statements_in_one_query() {
     check(
         &["INSERT INTO T VALUES (1); INSERT INTO T VALUES (2), (3)"],
@@ -77,6 +78,7 @@ async fn several_statements_in_one_query() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn transactions_and_savepoints() {
     check(
         &["BEGIN", "INSERT INTO T VALUES (1)", "SELECT 1/0", "COMMIT"],
@@ -134,6 +136,7 @@ async fn transactions_and_savepoints() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_deferred_constraint_fails_after_its_statement_was_complete() {
     let constrained = "CREATE TABLE T_2 (id int REFERENCES T DEFERRABLE INITIALLY DEFERRED)";
     check(&[constrained, "INSERT INTO T_2 VALUES (1)"], 0, 1, &[Accepted, Refused]).await;
@@ -147,6 +150,7 @@ async fn a_deferred_constraint_fails_after_its_statement_was_complete() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn writes_without_a_count_on_the_wire() {
     check(
         &["WITH a AS (INSERT INTO T VALUES (1) RETURNING *) SELECT * FROM a"],
@@ -169,6 +173,7 @@ async fn writes_without_a_count_on_the_wire() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_commit_in_two_phases_counts_when_it_is_committed() {
     check(
         &[
@@ -185,6 +190,7 @@ async fn a_commit_in_two_phases_counts_when_it_is_committed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn rows_that_are_changed_and_removed_count_as_the_server_counts_them() {
     let table = Table::new().await;
     with(
@@ -211,6 +217,7 @@ async fn rows_that_are_changed_and_removed_count_as_the_server_counts_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn copy_in_and_out() {
     let table = Table::new().await;
     with(
@@ -243,6 +250,7 @@ async fn copy_in_and_out() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn pipelined_statements_are_an_attempt_each() {
     let table = Table::new().await;
     with(
@@ -265,6 +273,7 @@ async fn pipelined_statements_are_an_attempt_each() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_transaction_that_ends_in_the_middle_of_a_pipeline_is_one_attempt() {
     let table = Table::new().await;
     with(
@@ -295,6 +304,7 @@ async fn a_transaction_that_ends_in_the_middle_of_a_pipeline_is_one_attempt() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn notices_notifications_and_cursors_pass() {
     with(
         |b| b.relay(relay(PLAIN, "")),

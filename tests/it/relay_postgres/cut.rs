@@ -9,6 +9,7 @@ fn saying(tag: u8, length: u32, body: &str) -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn who_leaves_inside_a_message_leaves_no_connection_behind() {
     let table = Table::new().await;
     let short = message(b'Q', &table.sql("INSERT INTO T VALUES (1)\0"));
@@ -59,6 +60,7 @@ async fn who_leaves_inside_a_message_leaves_no_connection_behind() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_startup_packet_that_is_cut_off_or_impossible_reaches_nobody() {
     with(
         |b| b.relay(relay(PLAIN, "")),

@@ -9,6 +9,7 @@ use super::server::{PLAIN, Table, connect, message, relay};
 use crate::support::{App, Call, End, Leave, with, within};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn fail_before_forward_keeps_the_statement_back() {
     let table = Table::new().await;
     with(
@@ -30,6 +31,7 @@ async fn fail_before_forward_keeps_the_statement_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_statement_in_the_middle_of_a_transaction_is_kept_back_and_the_rest_rolled_back() {
     let table = Table::new().await;
     with(
@@ -54,6 +56,7 @@ async fn a_statement_in_the_middle_of_a_transaction_is_kept_back_and_the_rest_ro
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_refusal_aborts_the_transaction_as_the_servers_own_would() {
     let table = Table::new().await;
     with(
@@ -97,6 +100,7 @@ async fn a_refusal_aborts_the_transaction_as_the_servers_own_would() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn an_error_after_the_commit_ends_the_connection() {
     let table = Table::new().await;
     with(
@@ -123,6 +127,7 @@ async fn an_error_after_the_commit_ends_the_connection() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn holds_before_and_after_hold_what_they_say() {
     let table = Table::new().await;
     with(
@@ -149,6 +154,7 @@ async fn holds_before_and_after_hold_what_they_say() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn twenty_claims_that_gather_before_the_server_are_one_row() {
     let table = Table::new().await;
     let claim = table.sql("INSERT INTO T VALUES (1) ON CONFLICT DO NOTHING");
@@ -176,6 +182,7 @@ async fn twenty_claims_that_gather_before_the_server_are_one_row() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_client_that_leaves_a_hold_has_not_asked_before_the_commit_and_has_lost_after_it() {
     let table = Table::new().await;
     with(
@@ -202,6 +209,7 @@ async fn a_client_that_leaves_a_hold_has_not_asked_before_the_commit_and_has_los
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_client_that_gives_up_on_a_slow_server_cancels_nothing() {
     let table = Table::new().await;
     with(
@@ -224,6 +232,7 @@ async fn a_client_that_gives_up_on_a_slow_server_cancels_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn delays_and_passes() {
     let table = Table::new().await;
     with(
@@ -258,6 +267,7 @@ async fn delays_and_passes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_hang_is_withheld_at_once_and_ends_with_its_client() {
     let table = Table::new().await;
     with(
@@ -279,6 +289,7 @@ async fn a_hang_is_withheld_at_once_and_ends_with_its_client() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_rule_counts_an_attempt_once_however_many_statements_match() {
     let table = Table::new().await;
     with(
@@ -309,6 +320,7 @@ async fn a_rule_counts_an_attempt_once_however_many_statements_match() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn sql_is_for_relays_of_this_protocol_alone() {
     with(
         |b| b.relay(relay(PLAIN, "")),

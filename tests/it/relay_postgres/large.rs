@@ -39,6 +39,7 @@ async fn ready(app: &App) -> Conn {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn wherever_the_bound_falls_no_end_of_the_transaction_leaves_before_the_verdict() {
     let table = Table::new().await;
     with(
@@ -68,6 +69,7 @@ async fn wherever_the_bound_falls_no_end_of_the_transaction_leaves_before_the_ve
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn what_is_notified_after_the_commit_does_not_push_it_out() {
     let table = Table::new().await;
     with(

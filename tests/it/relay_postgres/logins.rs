@@ -21,6 +21,7 @@ async fn users() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_clients_own_login_passes_through() {
     users().await;
     with(
@@ -45,6 +46,7 @@ async fn a_clients_own_login_passes_through() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn behind_tls_the_relay_logs_in_itself_and_takes_any_client() {
     users().await;
     for user in ["scram", "md5", "clear"] {
@@ -70,6 +72,7 @@ async fn behind_tls_the_relay_logs_in_itself_and_takes_any_client() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn behind_tls_without_a_password_the_client_gets_no_tls_and_logs_in_itself() {
     users().await;
     with(
@@ -91,6 +94,7 @@ async fn behind_tls_without_a_password_the_client_gets_no_tls_and_logs_in_itself
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_relay_that_cannot_log_in_or_connect_says_why() {
     users().await;
     for (url, words) in [
@@ -122,6 +126,7 @@ async fn a_relay_that_cannot_log_in_or_connect_says_why() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn the_scope_is_the_applications_name_or_the_relays() {
     for (option, fixed) in [("", "default"), (";scope=team", "team")] {
         with(
@@ -151,6 +156,7 @@ async fn the_scope_is_the_applications_name_or_the_relays() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_request_to_cancel_is_passed_on() {
     users().await;
     let table = Table::new().await;
@@ -184,6 +190,7 @@ async fn a_request_to_cancel_is_passed_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn what_is_no_startup_message_ends_without_a_trace() {
     with(
         |b| b.relay(relay(PLAIN, "")),

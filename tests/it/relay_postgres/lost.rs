@@ -29,6 +29,7 @@ async fn lose_the_first(app: &App, how: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn psql_loses_the_answer_and_its_retry_returns_no_row() {
     let table = Table::new().await;
     let claim = table.sql(CLAIM);
@@ -54,6 +55,7 @@ async fn psql_loses_the_answer_and_its_retry_returns_no_row() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn psql_trusts_the_suites_authority() {
     let table = Table::new().await;
     with(
@@ -70,6 +72,7 @@ async fn psql_trusts_the_suites_authority() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn tokio_postgres_loses_the_answer_and_its_retry_returns_no_row() {
     let table = Table::new().await;
     let claim = table.sql(CLAIM);
@@ -92,6 +95,7 @@ async fn tokio_postgres_loses_the_answer_and_its_retry_returns_no_row() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn tokio_postgres_inside_tls_loses_the_answer() {
     let table = Table::new().await;
     let claim = table.sql(CLAIM);
@@ -120,6 +124,7 @@ async fn tokio_postgres_inside_tls_loses_the_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn an_explicit_transaction_is_one_attempt_and_loses_the_answer_to_its_commit() {
     let table = Table::new().await;
     let claim = table.sql(CLAIM);
@@ -150,6 +155,7 @@ async fn an_explicit_transaction_is_one_attempt_and_loses_the_answer_to_its_comm
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn what_is_done_behind_the_lost_answer_is_counted_and_what_was_not_sent_never_begins() {
     let table = Table::new().await;
     with(
@@ -180,6 +186,7 @@ async fn what_is_done_behind_the_lost_answer_is_counted_and_what_was_not_sent_ne
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn no_byte_of_the_answer_leaves_before_the_verdict() {
     let table = Table::new().await;
     with(
@@ -202,6 +209,7 @@ async fn no_byte_of_the_answer_leaves_before_the_verdict() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn an_answer_too_large_to_hold_leaves_in_part_and_says_so() {
     let table = Table::new().await;
     with(
@@ -227,6 +235,7 @@ async fn an_answer_too_large_to_hold_leaves_in_part_and_says_so() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn an_answer_that_was_read_is_not_lost_though_its_client_resets_at_once() {
     with(
         |b| b.relay(relay(PLAIN, "")),

@@ -55,6 +55,7 @@ const TRANSACTIONS: &[&str] = &[
 ];
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn what_postgresql_takes_for_a_write_is_counted_and_nothing_else() {
     let table = Table::new().await;
     with(

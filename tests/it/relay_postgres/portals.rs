@@ -23,6 +23,7 @@ fn tags(messages: &[(u8, Vec<u8>)]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn all_rows_count_though_the_client_asks_for_some() {
     let table = Table::new().await;
     let ten = bind("", &table.sql(TEN));
@@ -68,6 +69,7 @@ async fn all_rows_count_though_the_client_asks_for_some() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn no_row_of_a_portal_leaves_before_the_verdict() {
     let table = Table::new().await;
     with(
@@ -86,6 +88,7 @@ async fn no_row_of_a_portal_leaves_before_the_verdict() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_cursor_over_what_is_written_counts_all_of_it_however_much_is_fetched() {
     let table = Table::new().await;
     with(
@@ -110,6 +113,7 @@ async fn a_cursor_over_what_is_written_counts_all_of_it_however_much_is_fetched(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_flush_where_nothing_is_owed_holds_nobody_up() {
     let table = Table::new().await;
     with(

@@ -8,6 +8,7 @@ use super::server::{PLAIN, Table, connect, message, relay};
 use crate::support::{App, Call, with};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn the_last_of_many_statements_is_known_after_the_commit() {
     let (table, orders) = (Table::new().await, Table::new().await);
     let last = orders.sql("INSERT INTO T VALUES (1)");
@@ -44,6 +45,7 @@ async fn the_last_of_many_statements_is_known_after_the_commit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_rule_may_name_a_whole_statement_and_the_journal_shows_it_so() {
     let table = Table::new().await;
     let insert = table.sql("INSERT INTO T SELECT 1 FROM pg_sleep(0.1)");
@@ -77,6 +79,7 @@ async fn a_rule_may_name_a_whole_statement_and_the_journal_shows_it_so() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_password_in_sql_is_nowhere_to_be_read() {
     with(
         |b| b.relay(relay(PLAIN, "")),

@@ -9,6 +9,7 @@ use super::server::{PLAIN, Table, message, relay, startup};
 use crate::support::{App, Call, Conn, with, within};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_connection_that_cannot_be_followed_is_relayed_and_says_so() {
     with(
         |b| b.relay(relay(PLAIN, "")),
@@ -38,6 +39,7 @@ async fn a_connection_that_cannot_be_followed_is_relayed_and_says_so() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn replication_is_relayed_and_not_followed() {
     with(
         |b| b.relay(relay(PLAIN, "")),
@@ -80,6 +82,7 @@ async fn breaking_off(said: Vec<u8>) -> std::net::SocketAddr {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_server_that_breaks_off_leaves_the_attempt_unknown() {
     let query = message(b'Q', "INSERT INTO t VALUES (1)\0");
     let batch = [
@@ -111,6 +114,7 @@ async fn a_server_that_breaks_off_leaves_the_attempt_unknown() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_client_that_leaves_in_the_middle_has_committed_nothing() {
     let table = Table::new().await;
     with(
@@ -148,6 +152,7 @@ async fn a_client_that_leaves_in_the_middle_has_committed_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn what_was_sent_before_leaving_is_carried_out() {
     let table = Table::new().await;
     with(
@@ -167,6 +172,7 @@ async fn what_was_sent_before_leaving_is_carried_out() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
 async fn a_reset_of_the_world_ends_what_began_before_and_a_stop_ends_all() {
     let table = Table::new().await;
     with(
