@@ -1,0 +1,4 @@
+//! The manual: its links, and the pages that are generated from the code. `tests/docs` and `tests/readme` run its examples.
+
+mod links;
+mod reference;
