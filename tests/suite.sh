@@ -5,6 +5,8 @@
 #   need CMD PKG   a command, and Debian's package for it: installed with --install or CI=true, else the suite is skipped
 #   filled NAME FILL FILE…  prints a folder of the cache, filled once by `FILL FOLDER` for these contents of the files
 #   skip WHY       ends the suite as skipped (exit 77), which CI=true never allows
+#   is_full        whether the long repetitions are wanted (tests/run --full)
+#   default_ports_are_free
 #   ok WHAT / bad WHAT [DETAIL]   counts a case
 #   finish         prints the closing line and ends the suite
 
@@ -15,6 +17,15 @@ mkdir -p "$cache"
 passed=0 failed=0
 
 may_install() { [ "${CI:-}" = true ] || [ "${SUITE_INSTALL:-}" = 1 ]; }
+
+is_full() { [ "${SUITE_FULL:-}" = 1 ]; }
+
+default_ports_are_free() {
+    local port
+    for port in 8080 8443 1025 1465; do
+        ! (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null || return 1
+    done
+}
 
 skip() {
     echo "SKIPPED: $*"

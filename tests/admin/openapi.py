@@ -1,5 +1,6 @@
 """Lets schemathesis call all that the OpenAPI document describes: no 5xx, no status that it does not name, and no answer unlike its schema."""
 
+import os
 import subprocess
 import sys
 import tempfile
@@ -17,6 +18,8 @@ def check(ackdrop):
     command += ["--exclude-path", "/_events/stream"]
     # No schema can say which texts are valid expectations, or which fields of a rule go together. So valid data may be refused.
     command += ["--exclude-checks", "positive_data_acceptance"]
+    if not os.environ.get("SUITE_FULL"):
+        command += ["--phases", "examples,fuzzing"]
     with tempfile.TemporaryDirectory() as folder:
-        ended = subprocess.run(command, capture_output=True, text=True, cwd=folder, timeout=120, check=False)
+        ended = subprocess.run(command, capture_output=True, text=True, cwd=folder, timeout=600, check=False)
     assert ended.returncode == 0, ended.stdout[-10_000:] + ended.stderr

@@ -103,7 +103,7 @@ def run_steady(world, book, options):
             for mutant in mutants.ALL:
                 mutant.try_on(world, book)
     if slow:
-        book.case(world, 'f', 'n8n: Retry On Fail', 'a mail that hangs, 600 s', slow.end)
+        book.case(world, 'f', 'n8n: Retry On Fail', SLOW, slow.end)
 
 
 def run_killed(world, book, options):
@@ -120,14 +120,16 @@ PAGE = pathlib.Path(__file__).parent / 'README.md'
 BEGIN, END = '<!-- measured -->\n', '<!-- end -->\n'
 
 
-def compare(book, write):
+SLOW = 'a mail that hangs, 600 s'
+
+
+def compare(book, write, has_slow):
     """Holds the page's table to what was measured, or writes it anew."""
     head, rest = PAGE.read_text().split(BEGIN)
-    _, tail = rest.split(END)
-    page = head + BEGIN + book.table() + END + tail
-    if write:
-        PAGE.write_text(page)
-    elif page != PAGE.read_text():
+    table, tail = rest.split(END)
+    if write and has_slow:
+        PAGE.write_text(head + BEGIN + book.table() + END + tail)
+    elif book.table().splitlines() != [row for row in table.splitlines() if has_slow or SLOW not in row]:
         return book.say(False, 'the table of README.md is not what was measured; --write writes it anew')
     book.say(True, 'the table of README.md is what was measured')
 
@@ -170,8 +172,8 @@ def main():
                     except Exception as error:
                         book.wrong('-', 'the lab', 'setting up', error)
     print(book.table())
-    if set(parser.get_default('only')) <= set(options.only):
-        compare(book, options.write)
+    if set(parser.get_default('only')) - set('ms') <= set(options.only):
+        compare(book, options.write, 's' in options.only)
     print(f'took {time.monotonic() - began:.0f} s')
     sys.exit(book.failed > 0 or book.passed == 0)
 

@@ -5,12 +5,14 @@ alone for any lines. A comment right before a block says otherwise:
 
   <!-- background -->      it goes on while the rest runs; the page goes on when GET /_ready says so
   <!-- background until WORDS -->  the same, and the page goes on when it has printed a line with these words
+  <!-- with NAME: … -->    the rest of the comment applies with --variant NAME; otherwise the block is not run
   <!-- end -->             ends what runs in the background, before the block
   <!-- not run: why -->    it is not run, and the test says so
 
 Steps of a block ```yaml that are `run: …` are run as GitHub's runner would, each by `bash -e`, after its service has been started.
 """
 
+import argparse
 import os
 import re
 import signal
@@ -107,13 +109,17 @@ def job(text):
     return None
 
 
-def run(path):
+def run(path, variant):
     """Runs one page."""
     with open(path, encoding="utf-8") as page:
         found = list(blocks(page.read()))
     background = []
     for index, (directive, language, text, line) in enumerate(found):
         name = f"{os.path.relpath(path)}:{line}: {text.splitlines()[0] if text else ''}"
+        if match := re.fullmatch(r"with (\w+): (.*)", directive):
+            if match[1] != variant:
+                continue
+            directive = match[2]
         if directive.startswith("not run"):
             print(f"     {name} ({directive})")
             continue
@@ -141,11 +147,16 @@ def run(path):
     stop(background)
 
 
-def main(paths):
-    for path in paths:
-        run(path)
+def main():
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--variant")
+    parser.add_argument("--may-be-empty", action="store_true", help="pass although no block is run")
+    parser.add_argument("paths", nargs="+")
+    options = parser.parse_args()
+    for path in options.paths:
+        run(path, options.variant)
     print(f"{passed} passed, {failed} failed")
-    sys.exit(1 if failed or not passed else 0)
+    sys.exit(1 if failed or not (passed or options.may_be_empty) else 0)
 
 
-main(sys.argv[1:])
+main()
