@@ -19,6 +19,9 @@ const TRIAL: Duration = Duration::from_secs(1);
 /// How old the last response on a connection may be when the next request is sent on it. Far below [`TRIAL`], so that the upstream does not close at that moment.
 const REUSE_WITHIN: Duration = Duration::from_millis(500);
 
+/// The most bytes of headers in a response of HTTP/2: about what hyper takes in HTTP/1.1.
+const LARGEST_HEAD: u32 = 400 << 10;
+
 /// Sends requests on one connection to the upstream.
 type Sender = http1::SendRequest<RequestUpload>;
 
@@ -61,6 +64,12 @@ pub(super) enum UpstreamConnection {
     Http2(http2::SendRequest<RequestUpload>),
 }
 
+impl UpstreamConnection {
+    pub(super) fn is_http_2(&self) -> bool {
+        matches!(self, Self::Http2(_))
+    }
+}
+
 /// The failure of a request for which there was a connection.
 pub(super) enum SendError {
     /// A used connection had been closed, and nothing was sent on it.
@@ -92,7 +101,10 @@ impl UpstreamClient {
                 Ok(UpstreamConnection::Http1 { sender, is_used: false })
             }
             Negotiated::Http2(stream) => {
-                let (sender, connection) = http2::handshake(TokioExecutor::new(), stream).await?;
+                let (sender, connection) = http2::Builder::new(TokioExecutor::new())
+                    .max_header_list_size(LARGEST_HEAD)
+                    .handshake(stream)
+                    .await?;
                 tokio::spawn(connection);
                 Ok(UpstreamConnection::Http2(sender))
             }

@@ -84,14 +84,18 @@ impl Connector {
 
     /// Opens a connection. With `needs_http_1`, as for an upgrade, HTTP/2 is not offered.
     pub(super) async fn connect(&self, needs_http_1: bool) -> Result<Negotiated, BoxError> {
-        let known = *self.http_1();
-        if needs_http_1 || known == Http1Support::Yes {
-            let stream = self.open(&self.offers_http_1).await;
-            // The upstream may have been replaced by another.
-            if known == Http1Support::Yes && !stream.as_ref().is_ok_and(|stream| chose(stream, HTTP_1)) {
-                *self.http_1() = Http1Support::Unknown;
+        if needs_http_1 {
+            return self.open(&self.offers_http_1).await.map(Negotiated::Http1);
+        }
+        let mut known = *self.http_1();
+        if known == Http1Support::Yes {
+            match self.open(&self.offers_http_1).await {
+                Ok(stream) if chose(&stream, HTTP_1) => return Ok(Negotiated::Http1(stream)),
+                Err(error) if error.downcast_ref().is_some_and(is_timeout) => return Err(error),
+                // Another server may have taken the upstream's place.
+                _ => known = Http1Support::Unknown,
             }
-            return stream.map(Negotiated::Http1);
+            *self.http_1() = known;
         }
         let mut stream = self.open(&self.offers_both).await?;
         if chose(&stream, HTTP_2) && known == Http1Support::Unknown {
@@ -121,6 +125,10 @@ impl Connector {
     fn http_1(&self) -> MutexGuard<'_, Http1Support> {
         self.http_1.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn is_timeout(error: &io::Error) -> bool {
+    error.kind() == io::ErrorKind::TimedOut
 }
 
 /// Returns whether the upstream chose this protocol in the TLS handshake.

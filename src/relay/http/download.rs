@@ -12,6 +12,7 @@ use http_body::{Body, Frame, SizeHint};
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 
+use super::headers::BodyEnd;
 use super::progress::{MAX_RECORDED_BODY, UploadProgress};
 use super::silence::SilenceTimer;
 use crate::attempt::Pipeline;
@@ -39,8 +40,7 @@ pub(super) struct ResponseDownload {
 #[derive(Debug)]
 struct DownloadState {
     incoming: Incoming,
-    /// Whether the body ends when the connection closes, because the head gives no length.
-    until_close: bool,
+    body_end: BodyEnd,
     bytes: u64,
     part: BytesMut,
     silence: SilenceTimer,
@@ -51,7 +51,7 @@ struct DownloadState {
 
 impl ResponseDownload {
     pub(super) fn new(
-        (incoming, until_close): (Incoming, bool),
+        (incoming, body_end): (Incoming, BodyEnd),
         upload_progress: Arc<UploadProgress>,
         (ledger, id): (Ledger, u64),
         idle: Duration,
@@ -60,7 +60,7 @@ impl ResponseDownload {
         let mut download = Self {
             download_state: Some(Box::new(DownloadState {
                 incoming,
-                until_close,
+                body_end,
                 bytes: 0,
                 part: BytesMut::new(),
                 silence: SilenceTimer::new(idle),
@@ -104,7 +104,7 @@ impl DownloadState {
                 Poll::Ready(Some(Ok(frame)))
             }
             // The connection of an upstream that closes before it has read the request ends like this.
-            Poll::Ready(Some(Err(error))) if self.until_close && is_reset(&error) => Poll::Ready(None),
+            Poll::Ready(Some(Err(error))) if self.body_end == BodyEnd::Close && is_reset(&error) => Poll::Ready(None),
             Poll::Ready(Some(Err(error))) => Poll::Ready(Some(Err(error.into()))),
             Poll::Ready(None) => Poll::Ready(None),
             Poll::Pending => {
@@ -179,7 +179,10 @@ impl Body for ResponseDownload {
     }
 
     fn is_end_stream(&self) -> bool {
-        self.download_state.is_none()
+        // HTTP/2 may end a stream some time after its last byte. The client has everything by then, and the rest is drained.
+        self.download_state.as_ref().is_none_or(|download_state| {
+            download_state.body_end == BodyEnd::Head || download_state.incoming.size_hint().exact() == Some(0)
+        })
     }
 
     fn size_hint(&self) -> SizeHint {

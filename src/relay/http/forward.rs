@@ -81,6 +81,10 @@ impl RequestForwarder {
                 connection = client.connect(is_upgrade) => connection.map_err(|error| self.connect_failure(&*error))?,
                 () = stop.cancelled() => return Err(stopped(Outcome::Failed)),
             };
+            if connection.is_http_2() {
+                // hyper reports no `100 Continue` of HTTP/2, so the body must not wait for one.
+                self.upload_progress.wanted.cancel();
+            }
             return tokio::select! {
                 biased;
                 answer = client.send(connection, request) => match answer {
@@ -247,9 +251,9 @@ impl RequestForwarder {
         handle.note_late(|facts| facts.first_byte = Some(time::OffsetDateTime::now_utc()));
         self.upload_progress.answered.cancel();
         let record = (handle.ledger().clone(), handle.id());
-        let until_close = headers::ends_with_connection(&head);
+        let body_end = headers::BodyEnd::of(&self.facts.whole.request.method, &head);
         let download = ResponseDownload::new(
-            (incoming, until_close),
+            (incoming, body_end),
             Arc::clone(&self.upload_progress),
             record,
             self.patience(),

@@ -43,10 +43,28 @@ pub(super) fn response(head: &mut http::response::Parts, upstream: &Upstream, ba
     head.version = http::Version::HTTP_11;
 }
 
-/// Returns whether the body of a response ends only when its connection closes.
-pub(super) fn ends_with_connection(head: &http::response::Parts) -> bool {
-    let framed = [header::CONTENT_LENGTH, header::TRANSFER_ENCODING];
-    head.version != http::Version::HTTP_2 && !framed.iter().any(|name| head.headers.contains_key(name))
+/// What ends the body of a response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum BodyEnd {
+    /// There is no body.
+    Head,
+    /// Its length, its last chunk, or the end of its stream.
+    Framing,
+    /// The end of the connection.
+    Close,
+}
+
+impl BodyEnd {
+    pub(super) fn of(method: &http::Method, head: &http::response::Parts) -> Self {
+        let framed = [header::CONTENT_LENGTH, header::TRANSFER_ENCODING];
+        if method == http::Method::HEAD || matches!(head.status.as_u16(), 204 | 304) {
+            Self::Head
+        } else if head.version == http::Version::HTTP_2 || framed.iter().any(|name| head.headers.contains_key(name)) {
+            Self::Framing
+        } else {
+            Self::Close
+        }
+    }
 }
 
 /// Returns the part of a URL behind the upstream's base path; none if it leads elsewhere. The URL may be absolute or only a path.
