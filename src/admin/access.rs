@@ -124,12 +124,17 @@ impl AccessPolicy {
         match given {
             // Comparing hashes reveals nothing about the token through its duration.
             Some(Some(token)) if hash(&token) == expected => Ok(()),
-            Some(_) => Err(error(StatusCode::UNAUTHORIZED, "this is not the suite's admin token")),
+            Some(_) => Err(error(StatusCode::UNAUTHORIZED, "this is not ackdrop's admin token")),
             None => {
-                let message = "the suite was started with --admin-token: send it as `Authorization: Bearer TOKEN`";
+                let message = "ackdrop was started with --admin-token: send it as `Authorization: Bearer TOKEN`";
                 Err(error(StatusCode::UNAUTHORIZED, message))
             }
         }
+    }
+
+    /// Returns whether a request came under a host name that no foreign page can have.
+    pub(super) fn is_own_host(&self, headers: &HeaderMap) -> bool {
+        self.check_host(headers).is_ok()
     }
 
     fn check_host(&self, headers: &HeaderMap) -> Result<(), AdminError> {
@@ -139,7 +144,7 @@ impl AccessPolicy {
             return Ok(());
         }
         let message = format!(
-            "the suite's own pages are not served under the host name `{name}`: call by IP, localhost, a name without dots or one that ends in .{}, or start the suite with --admin-host {name}",
+            "this part of the admin API is not served under the host name `{name}`: call by IP, localhost, a name without dots or one that ends in .{}, or start ackdrop with --admin-host {name}",
             LOCAL_NAMES.join(", .")
         );
         Err(error(StatusCode::MISDIRECTED_REQUEST, message))
@@ -172,7 +177,7 @@ impl AccessPolicy {
         let message = match authority.map(name_of).filter(|_| is_own_page) {
             Some(name) if self.is_own_name(&name) => return Ok(()),
             Some(name) => format!(
-                "changes are not taken from a page of `{origin}`: if that is your reverse proxy, start the suite with --admin-host {name}"
+                "changes are not taken from a page of `{origin}`: if that is your reverse proxy, start ackdrop with --admin-host {name}"
             ),
             None => format!("changes are not taken from a page of `{origin}`, which is not this host, `{host}`"),
         };

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::response::Response;
-use http::StatusCode;
+use http::{HeaderMap, StatusCode};
 use serde::{Serialize, Serializer};
 
 use super::query::AdminQuery;
@@ -106,8 +106,18 @@ pub fn stats(admin: &AdminContext, scope: Option<&Scope>) -> StatsReport {
     }
 }
 
-pub(super) async fn get(State(admin): State<AdminContext>, params: AdminQuery) -> Result<Response, AdminError> {
+pub(super) async fn get(
+    State(admin): State<AdminContext>,
+    params: AdminQuery,
+    headers: HeaderMap,
+) -> Result<Response, AdminError> {
     admin.pipeline.store.ledger().wait_for_pending_answers().await;
-    let stats = stats(&admin, params.scope()?.as_ref());
+    let mut stats = stats(&admin, params.scope()?.as_ref());
+    if !admin.guard.is_own_host(&headers) {
+        // A path or a query may hold a message or a secret.
+        stats
+            .unmatched_last
+            .fill("(hidden under this host name; see --admin-host)".to_owned());
+    }
     Ok(super::answer(StatusCode::OK, &stats))
 }

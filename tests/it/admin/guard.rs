@@ -55,6 +55,17 @@ async fn a_foreign_page_changes_nothing_and_a_rebound_name_reads_only_counts() {
                 let answer = call_as(app, head).await;
                 assert_eq!(answer.status, status, "{head}: {}", answer.text());
             }
+            app.call(Call::get("/nothing?text=private")).await;
+            for (host, is_shown) in [("localhost", true), ("mock.example.com", true), ("evil.example", false)] {
+                let stats = call_as(app, &format!("GET /_stats HTTP/1.1\r\nhost: {host}")).await;
+                assert_eq!(
+                    (stats.text().contains("private"), &stats.json()["unmatched"]),
+                    (is_shown, &1.into()),
+                    "{host}"
+                );
+            }
+            let metrics = call_as(app, "GET /metrics HTTP/1.1\r\nhost: evil.example").await;
+            assert!(!metrics.text().contains("private"));
             assert_eq!(app.effects("order"), 1, "nothing was reset");
             let named = call_as(app, "POST /_reset HTTP/1.1\r\nhost: Mock.Example.Com:8080").await;
             assert_eq!((named.status, app.effects("order")), (200, 0));
