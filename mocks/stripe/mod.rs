@@ -1,4 +1,4 @@
-//! The provider that behaves like Stripe's API. See `README.md` beside this file.
+//! The provider that behaves like Stripe's API. See `docs/stripe.md`.
 //!
 //! Reading order: `call` parses a request and `routes` is the table of operations. `operations` execute them on `objects`, with `payment`
 //! where money moves, and create `events`. `response` adds headers, `error` is the error envelope. `due` is scheduled work, and `seed`

@@ -17,7 +17,7 @@ pub(super) struct SuiteTarget {
         long,
         global = true,
         value_name = "URL",
-        help = "Where the suite is: its HTTP listener [env: ACKDROP_URL] [default: http://127.0.0.1:8080]"
+        help = "The URL of the server's HTTP listener [env: ACKDROP_URL] [default: http://127.0.0.1:8080]"
     )]
     pub(super) url: Option<String>,
     /// Only this scope [env: `ACKDROP_SCOPE`] [default: all of them]
@@ -25,7 +25,7 @@ pub(super) struct SuiteTarget {
         long,
         global = true,
         value_name = "NAME",
-        help = "Only this scope's world [env: ACKDROP_SCOPE] [default: all of them]"
+        help = "Only this scope [env: ACKDROP_SCOPE] [default: all of them]"
     )]
     pub(super) scope: Option<String>,
     /// The server's --admin-token [env: `ACKDROP_ADMIN_TOKEN`]
@@ -33,7 +33,7 @@ pub(super) struct SuiteTarget {
         long,
         global = true,
         value_name = "TOKEN",
-        help = "The suite's --admin-token [env: ACKDROP_ADMIN_TOKEN]"
+        help = "The server's --admin-token [env: ACKDROP_ADMIN_TOKEN]"
     )]
     pub(super) token: Option<String>,
     /// Print JSON for machines

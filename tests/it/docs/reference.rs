@@ -132,3 +132,26 @@ fn row(arg: &Arg) -> String {
     let names: Vec<String> = names.into_iter().flatten().collect();
     format!("|{}|{}|\n", escaped(&format!("`{}`", names.join(" "))), escaped(&help))
 }
+
+#[test]
+fn help_uses_the_words_of_the_manual() {
+    let mut commands = vec![Cli::command()];
+    while let Some(mut command) = commands.pop() {
+        let help = command.render_long_help().to_string().to_lowercase();
+        for word in [
+            "suite",
+            "world",
+            "cell",
+            "plays",
+            "an answer",
+            "the answer",
+            "a mail ",
+            " mails",
+            "made up",
+            "refuse",
+        ] {
+            assert!(!help.contains(word), "`{word}` in the help of {}", command.get_name());
+        }
+        commands.extend(command.get_subcommands().cloned());
+    }
+}
