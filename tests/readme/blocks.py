@@ -1,7 +1,7 @@
 """Runs the blocks of shell of each page, in order, and compares what they print.
 
 A block ```sh is run; the block ```text right behind it is what it prints, where `…` stands for anything within a line and a line of `…`
-alone for any lines. A comment right before a block says otherwise:
+alone for any lines. In a block without one, every command must succeed. A comment right before a block says otherwise:
 
   <!-- background -->      it goes on while the rest runs; the page goes on when GET /_ready says so
   <!-- background until WORDS -->  the same, and the page goes on when it has printed a line with these words
@@ -135,10 +135,11 @@ def run(path, variant):
             background.append(process)
             case(name, None if is_ready else "it does not become ready")
             continue
-        status, said = shell(text)
         behind = found[index + 1] if index + 1 < len(found) else None
+        has_output = behind and behind[:2] == ("behind", "text")
+        status, said = shell(text) if has_output else shell(text, "-e")
         problem = None
-        if behind and behind[:2] == ("behind", "text"):
+        if has_output:
             if not matches(behind[2], said):
                 problem = f"--- the page says\n{behind[2]}\n--- it printed\n{said}"
         elif status:
