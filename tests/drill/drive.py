@@ -38,6 +38,7 @@ KILLED = {
     # The mail that never left is in review.
     "careful": {"1:killed": ONCE, "1:killed-after": [1, 0], "2:killed": ONCE},
 }
+ONLY_FULL = {"new_keys", "marks_first", "asks_first", "naive, killed"}
 BIN, WORKER = os.environ["SUITE_BIN"], [sys.executable, "-B", str(HERE / "worker.py")]
 
 
@@ -107,6 +108,8 @@ def main():
             cases = [(way, partial(drill, url, way, folder, "--", *WORKER, way, "{run}"), table(EXPECTED[way])) for way in EXPECTED]
             cases += [(f"{way}, killed", partial(drill_killed, url, way, folder), table(KILLED[way])) for way in KILLED]
             cases += [("java, by the variables of `ackdrop env`", partial(charge_by_java, url, folder), (0, "200"))]
+            if not os.environ.get("SUITE_FULL"):
+                cases = [case for case in cases if case[0] not in ONLY_FULL]
             for name, do, wanted in cases:
                 got = do()
                 is_right = got == wanted

@@ -132,7 +132,8 @@ def main():
     failed = 0
     with tempfile.TemporaryDirectory(prefix='ackdrop-files.') as folder:
         drills = Drills(*sys.argv[1:3], folder)
-        for case in (drills.lab_1, drills.sheet, drills.agent, drills.guarded, drills.database, drills.killed):
+        more = (drills.sheet, drills.agent, drills.guarded) if os.environ.get('SUITE_FULL') else ()
+        for case in (drills.lab_1, *more, drills.database, drills.killed):
             begun = time.monotonic()
             title = f'a workflow file {case.__name__}: {case.__doc__}'
             try:
