@@ -209,6 +209,8 @@ fn every_attempt_has_one_line_in_the_log_though_its_entry_was_trimmed_in_flight(
     let lines = Lines::default();
     let writer = lines.clone();
     let log = tracing_subscriber::fmt().with_writer(move || writer.clone()).finish();
+    // While only one subscriber exists, tracing asks the thread that first reaches a line whether it is wanted, and remembers that for all.
+    let _second = tracing::Dispatch::new(tracing::subscriber::NoSubscriber::new());
     tracing::subscriber::with_default(log, || {
         let store = Store::new(Ledger::new(JournalLimits {
             entries: 2,
