@@ -2,12 +2,13 @@
 
 mod arguments;
 mod file;
+mod output;
 mod progress;
 mod server;
 mod triggers;
 mod worker;
+mod workflows;
 
-use std::path::Path;
 use std::time::Duration;
 
 use tokio::sync::mpsc::unbounded_channel;
@@ -16,12 +17,11 @@ use tokio_util::sync::CancellationToken;
 pub(super) use self::arguments::Drill;
 use self::arguments::Target;
 use self::progress::ProgressDisplay;
-use self::server::UsedServer;
-use super::assert::junit::{self, Case};
+use self::server::{ProcessSetup, UsedServer};
 use super::serve::Signals;
 use super::{CommandError, CommandOutcome, Console};
 use crate::deliver::{SignatureScheme, SigningSecret};
-use crate::drill::{self, DrillOptions, DrillOutcome, Verdict, WorkerCommands, report};
+use crate::drill::{self, DrillOptions, DrillOutcome, DrillSet, Subject, Trigger, WorkerCommands};
 use crate::terminal::printable_lines;
 
 /// The waits of the demo, whose shop is known to be quick.
@@ -34,9 +34,7 @@ impl Drill {
         for ignored in self.ignored(target) {
             console.say(&format!("ackdrop: {ignored}"));
         }
-        for file in [&self.html, &self.badge, &self.junit].into_iter().flatten() {
-            junit::check_folder(file).map_err(|error| cannot_write(file, &error))?;
-        }
+        self.check_outputs()?;
         let mut signals = Signals::new()?;
         let server = UsedServer::find(&self, target, console).await?;
         let result = self.run_with(target, &server, &mut signals, console).await;
@@ -51,47 +49,32 @@ impl Drill {
         signals: &mut Signals,
         console: &mut Console<'_>,
     ) -> Result<CommandOutcome, CommandError> {
+        let early = || CommandError::Usage("stopped before anything was tried".to_owned());
+        let (setup, settings) = tokio::select! {
+            prepared = self.prepare(target, server, console) => prepared?,
+            () = signals.next() => return Err(early()),
+        };
+        let options = |trigger| self.options(target, server, &setup, &settings, trigger);
+        if let Target::File(_) = target {
+            let set = self.drill_files(server, &setup, &options, signals, console).await?;
+            return self.conclude(&set.ok_or_else(early)?, true, console);
+        }
         let options = tokio::select! {
-            options = self.options(target, server, console) => options?,
-            () = signals.next() => return Err(CommandError::Usage("stopped before anything was tried".to_owned())),
+            trigger = self.trigger(target, server, &setup, console) => options(trigger?),
+            () = signals.next() => return Err(early()),
         };
-        let (sender, mut steps) = unbounded_channel();
-        let mut progress = ProgressDisplay::new();
-        let mut run = std::pin::pin!(drill::run(&options, &sender));
-        let result = loop {
-            tokio::select! {
-                biased;
-                Some(step) = steps.recv() => progress.show(step, console.err)?,
-                result = &mut run => break result,
-                () = signals.next(), if !options.stop.is_cancelled() => options.stop.cancel(),
-            }
-        };
-        progress.clear(console.err)?;
-        let outcome = match result {
-            Ok(outcome) => outcome,
-            Err(error) => {
-                let text = printable_lines(&error.to_string());
-                self.write(&DrillOutcome::of_error(&options, &text), console)?;
-                return Err(CommandError::Usage(text));
-            }
-        };
-        if !self.target.json {
-            write!(console.out, "{}", report::text(&outcome, console.color))?;
-        }
-        self.write(&outcome, console)?;
-        match outcome.verdict() {
-            verdict if outcome.is_failure(verdict) => Ok(CommandOutcome::Failure),
-            Verdict::Inconclusive => Err(CommandError::Usage("the drill is inconclusive".to_owned())),
-            _ => Ok(CommandOutcome::Success),
-        }
+        let mut set = DrillSet::default();
+        set.add(Subject::default(), run_drill(&options, signals, console).await?);
+        self.conclude(&set, false, console)
     }
 
-    async fn options(
+    /// Returns how processes are started, and the signing secret and the sweeper.
+    async fn prepare(
         &self,
         target: Target<'_>,
         server: &UsedServer,
         console: &mut Console<'_>,
-    ) -> Result<DrillOptions, CommandError> {
+    ) -> Result<(ProcessSetup, (Option<SigningSecret>, Option<Trigger>)), CommandError> {
         let sign = self
             .sign
             .as_deref()
@@ -103,20 +86,34 @@ impl Drill {
                 "--sign is for a URL; a workflow file gets its event unsigned".to_owned(),
             ));
         }
-        let worker = self.worker_kill.clone().map(|kill| WorkerCommands {
-            kill,
-            start: self.worker_start.clone(),
-        });
         let setup = server.process_setup(self, target, console).await?;
         let is_url = matches!(target, Target::Url(_));
         if let Some(warning) = drill::network_warning(is_url, setup.firewall.as_deref()).filter(|_| !self.demo) {
             console.say(&warning);
         }
-        let sweep = self.sweeper(&setup, console)?;
-        let trigger = self.trigger(target, server, &setup, console).await?;
-        Ok(DrillOptions {
-            is_private: server.own.is_some() && !is_url,
-            sign,
+        let sweep = if self.sweep_file(target).is_some() {
+            None
+        } else {
+            self.sweeper(&setup, console)?
+        };
+        Ok((setup, (sign, sweep)))
+    }
+
+    fn options(
+        &self,
+        target: Target<'_>,
+        server: &UsedServer,
+        setup: &ProcessSetup,
+        (sign, sweep): &(Option<SigningSecret>, Option<Trigger>),
+        trigger: Trigger,
+    ) -> DrillOptions {
+        let worker = self.worker_kill.clone().map(|kill| WorkerCommands {
+            kill,
+            start: self.worker_start.clone(),
+        });
+        DrillOptions {
+            is_private: server.own.is_some() && !matches!(target, Target::Url(_)),
+            sign: sign.clone(),
             quiet: if self.demo {
                 self.quiet.min(DEMO_QUIET)
             } else {
@@ -130,9 +127,9 @@ impl Drill {
             },
             jobs: self.jobs,
             once: self.once,
-            sweep,
-            worker_env: setup.variables,
-            firewall: setup.firewall,
+            sweep: sweep.clone(),
+            worker_env: setup.variables.clone(),
+            firewall: setup.firewall.clone(),
             worker,
             only: self.only.clone(),
             skip: self.skip.clone(),
@@ -141,35 +138,29 @@ impl Drill {
             flags: drill::flags(self.target.url.as_deref(), self.target.scope.as_deref()),
             is_demo: self.demo,
             ..DrillOptions::new(server.client.clone(), trigger, CancellationToken::new())
-        })
-    }
-
-    /// Writes the JSON and the files. It does so also if the drill could not run, so that no earlier report stays in their place.
-    fn write(&self, outcome: &DrillOutcome, console: &mut Console<'_>) -> Result<(), CommandError> {
-        if self.target.json {
-            writeln!(console.out, "{}", report::json(outcome))?;
         }
-        let write = |file: &Path, text: &str| junit::write(file, text).map_err(|error| cannot_write(file, &error));
-        if let Some(file) = &self.html {
-            write(file, &report::html(outcome))?;
-            writeln!(console.err, "Report:  {}", file.display())?;
-        }
-        if let Some(file) = &self.badge {
-            write(file, &report::badge(outcome))?;
-        }
-        if let Some(file) = &self.junit {
-            let cases = report::test_cases(outcome)
-                .into_iter()
-                .map(|(name, wrong)| Case { name, wrong });
-            write(file, &junit::render("ackdrop drill", &cases.collect::<Vec<_>>(), "0"))?;
-        }
-        console.out.flush()?;
-        Ok(())
     }
 }
 
-fn cannot_write(file: &Path, error: &std::io::Error) -> CommandError {
-    CommandError::Usage(format!("cannot write {}: {error}", file.display()))
+/// Runs one drill and shows its progress. A signal stops it, and cancels `options.stop`.
+async fn run_drill(
+    options: &DrillOptions,
+    signals: &mut Signals,
+    console: &mut Console<'_>,
+) -> Result<DrillOutcome, CommandError> {
+    let (sender, mut steps) = unbounded_channel();
+    let mut progress = ProgressDisplay::new();
+    let mut run = std::pin::pin!(drill::run(options, &sender));
+    let result = loop {
+        tokio::select! {
+            biased;
+            Some(step) = steps.recv() => progress.show(step, console.err)?,
+            result = &mut run => break result,
+            () = signals.next(), if !options.stop.is_cancelled() => options.stop.cancel(),
+        }
+    };
+    progress.clear(console.err)?;
+    Ok(result.unwrap_or_else(|error| DrillOutcome::of_error(options, &printable_lines(&error.to_string()))))
 }
 
 fn signing_secret(text: &str) -> Result<SigningSecret, CommandError> {

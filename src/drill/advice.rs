@@ -4,10 +4,11 @@ use super::assumption::{Assumed, Assumption};
 use super::cause::Cause;
 use super::outcome::{DrillOutcome, ScenarioResult};
 use super::repeat::quoted;
-use super::scenario::{Point, Redelivery};
+use super::scenario::{Injection, Point, Redelivery, Scenario};
 use super::state::Effect;
 use super::verdict::{Duplicate, Loss};
 use crate::ledger::summary::Transport;
+use crate::n8n::Repeat;
 use crate::terminal::printable;
 
 /// The words of a finding.
@@ -44,7 +45,16 @@ pub(super) fn for_duplicate(
         .as_deref()
         .map(|text| printable(text).to_string());
     let tell = "tell a person if the outcome is unknown";
+    let by_node = by_node(outcome, cause, duplicate, all);
+    let is_by_node = by_node.is_some();
     let fix = match cause {
+        _ if let Some(fix) = by_node => {
+            let key = (!effect.is_modelled())
+                .then(|| format!("If the service takes an idempotency key, make one from the {event} instead."));
+            own.into_iter()
+                .chain(key)
+                .fold(fix, |fix, more| format!("{fix} {more}"))
+        }
         Cause::InBaseline => {
             "Send it once. If both are meant, give each a key of its own that is made from the event.".to_owned()
         }
@@ -56,7 +66,12 @@ pub(super) fn for_duplicate(
                 }
             };
             let hint = " In n8n, the HTTP Request node can send one.";
-            lead + if outcome.is_n8n() && effect.key().is_none() {
+            let nodes = outcome
+                .insight
+                .iter()
+                .zip(effect.request.arrived)
+                .flat_map(|(insight, time)| insight.nodes_at(time));
+            lead + if outcome.is_n8n() && effect.key().is_none() && !{ nodes }.any(|node| node.has_timeout()) {
                 hint
             } else {
                 ""
@@ -87,12 +102,6 @@ pub(super) fn for_duplicate(
                 "Send a webhook-id header that is made from the {event}, and let the receiver skip an id that it has seen."
             )
         }
-        Cause::Retry if let Some(node) = nodes.iter().find(|node| node.retries) => {
-            format!(
-                "{}: turn Retry On Fail off, and let its error output {tell}.",
-                printable(&node.name)
-            )
-        }
         Cause::Retry if !effect.is_modelled() => {
             format!(
                 "If the service takes an idempotency key, make one from the {event}. If not, claim the call in a database first, never retry it, and {tell}."
@@ -116,7 +125,42 @@ pub(super) fn for_duplicate(
     } else {
         Assumed::Idempotent
     };
+    let repeater = outcome
+        .insight
+        .iter()
+        .zip(effect.request.arrived)
+        .find_map(|(insight, time)| insight.nodes_at(time).pop());
+    let fix = match repeater.filter(|_| !is_by_node) {
+        Some(node) => format!("{}: {fix}", printable(node.name())),
+        None => fix,
+    };
     (fix, flag(kind).filter(|_| is_sql || !effect.is_modelled()))
+}
+
+/// Returns the fix that the nodes of an n8n workflow suggest.
+fn by_node(outcome: &DrillOutcome, cause: Cause, duplicate: &Duplicate, failed: &[&ScenarioResult]) -> Option<String> {
+    let (insight, first, repeat) = (
+        outcome.insight.as_ref()?,
+        duplicate.first.request.arrived?,
+        duplicate.repeat.request.arrived?,
+    );
+    let any = |is: &dyn Fn(&Scenario) -> bool| failed.iter().any(|result| is(result.name.scenario));
+    let is_failure =
+        |scenario: &Scenario| scenario.redelivery == Redelivery::AfterError && scenario.fault != Injection::Kill;
+    let kind = match () {
+        () if any(&|scenario| scenario.fault == Injection::None) => Repeat::AfterSuccess,
+        () if !any(&is_failure)
+            && any(&|scenario| matches!(scenario.redelivery, Redelivery::Concurrent | Redelivery::WhileHeld)) =>
+        {
+            Repeat::OnlyConcurrent
+        }
+        () => Repeat::AfterFailure,
+    };
+    match cause {
+        Cause::Retry => insight.retry_advice(first, repeat),
+        Cause::Unguarded => insight.guard_advice(repeat, kind),
+        _ => None,
+    }
 }
 
 /// Returns the part of a guard that is missing, as the scenarios that pass show it.
@@ -190,6 +234,8 @@ pub(super) fn for_loss(outcome: &DrillOutcome, result: &ScenarioResult, loss: Lo
                     "Do not swallow the error: tell a person, or end the job with an error.".to_owned(),
                 ),
             };
+            let node = result.name.call.and_then(|call| outcome.names[call].node());
+            let fix = node.map(|node| format!("{}: {fix}", printable(&node))).unwrap_or(fix);
             let missing = missing.unwrap_or_default();
             Advice {
                 title: format!("{} can be lost unnoticed", capitalized(&missing)),

@@ -1,5 +1,6 @@
 //! What the workflow does when nothing fails, as two runs show it.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -18,6 +19,10 @@ pub(super) struct Baseline {
     pub(super) run: Run,
     pub(super) calls: Vec<BaselineCall>,
     pub(super) expected: Vec<Expected>,
+    /// What the next tick or the second sweep does without any fault, such as a daily report.
+    recurring: Vec<Expected>,
+    /// Whether its calls are made from samples, which can make two of them equal.
+    pub(super) has_samples: bool,
     /// For each request of the run, reads included, what stays the same from run to run.
     patterns: Vec<Signature>,
     /// The effects that only one of the two runs had, each with whether that was the first.
@@ -42,6 +47,8 @@ pub(super) struct BaselineCall {
     pub(super) group: usize,
     /// Whether its key is made from the event, and so is the same on every try.
     pub(super) has_stable_key: bool,
+    /// How a node before it was replaced that may stop a second run.
+    pub(super) replaced_guard: Option<String>,
 }
 
 /// An effect that the event asks for.
@@ -60,6 +67,47 @@ const FEW_CALLS: usize = 20;
 
 impl Baseline {
     pub(super) fn new(first: Run, second: &Run, assumptions: &[Assumption]) -> Self {
+        if first.recurs_after.is_none() {
+            return Self::of(first, second, assumptions);
+        }
+        let part = |is_recurring| Self::of(first.part(is_recurring), &second.part(is_recurring), assumptions);
+        Self {
+            recurring: part(true).expected,
+            ..part(false)
+        }
+    }
+
+    /// Returns a run without the requests that its next tick would have made without any fault, too.
+    pub(super) fn without_recurring<'r>(&self, run: &'r Run) -> Cow<'r, Run> {
+        if self.recurring.is_empty() {
+            return Cow::Borrowed(run);
+        }
+        let mut left: Vec<_> = self.recurring.iter().collect();
+        let mut is_recurring = |effect: &Effect| {
+            let score = |expected: &Expected| {
+                let is_alike = expected.effect.class == effect.class && expected.target.matches(&effect.target);
+                is_alike.then(|| expected.pattern.score(&effect.signature))
+            };
+            // One row in each tick: the first tick's row is a repeat, although the second's resembles it.
+            let rival = self.expected.iter().filter_map(score).max();
+            let fitting = left
+                .iter()
+                .enumerate()
+                .filter_map(|(at, expected)| Some((score(expected)?, at)));
+            let best = fitting
+                .max()
+                .filter(|(best, _)| rival.is_none_or(|rival| !rival.is_closer_than(*best)));
+            best.map(|(_, at)| left.remove(at)).is_some()
+        };
+        let mut rest = run.clone();
+        rest.requests.retain(|request| {
+            let effects = state::effects(std::slice::from_ref(request), &run.id, &self.assumptions);
+            !run.recurs(request) || effects.is_empty() || !effects.iter().all(&mut is_recurring)
+        });
+        Cow::Owned(rest)
+    }
+
+    fn of(first: Run, second: &Run, assumptions: &[Assumption]) -> Self {
         let runs = [&first, second];
         let signatures = runs.map(|run| {
             let signatures = run.requests.iter().map(|request| request_signature(request, &run.id));
@@ -116,6 +164,7 @@ impl Baseline {
                 main: self.expected.len(),
                 group: self.calls.len(),
                 has_stable_key: pattern.exact(KEY_FIELD).is_some(),
+                replaced_guard: None,
             });
         }
         let call = self.calls.len() - 1;

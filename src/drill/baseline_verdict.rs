@@ -19,7 +19,7 @@ pub(super) fn judge_baseline(baseline: &Baseline, others: &[&Run]) -> Judgement 
         counts: vec![1; baseline.calls.len()],
         ..Judgement::default()
     };
-    let counted = |effect: &Effect| effect.adds_up() && effect.matters() && !effect.is_removed;
+    let counted = |effect: &Effect| effect.adds_up() && effect.matters() && !effect.is_removed && !baseline.has_samples;
     let counted: Vec<_> = baseline
         .expected
         .iter()

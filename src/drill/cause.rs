@@ -36,6 +36,8 @@ pub(super) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: 
     let reason = run.reason_of(repeat.request.id);
     let is_killed = run.killed_after.is_some_and(|id| repeat.request.id > id);
     let is_own_fault = match (result.name.faulted_call(), call) {
+        // n8n retries a node from its first item, and a sub-workflow from its first node.
+        (Some(_), Some(_)) if outcome.insight.is_some() => true,
         (Some(faulted), Some(call)) => faulted == *call || run.failed.contains(&first.request.id),
         _ => false,
     };
@@ -84,6 +86,8 @@ pub(super) fn evidence(outcome: &DrillOutcome, result: &ScenarioResult, duplicat
     let actor = match run.reason_of(repeat.id) {
         _ if result.name.scenario.redelivery == Redelivery::Concurrent => "the second run",
         TryReason::Sweep => "the sweeper",
+        TryReason::NextTick => "the next tick",
+        TryReason::ManualRetry => "the retry",
         TryReason::AfterError => "the job fails, and its next run",
         TryReason::AfterSuccess | TryReason::WhileHeld => "the second run",
         TryReason::First if run.killed_after.is_some() => "the job comes back and",

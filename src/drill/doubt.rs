@@ -40,6 +40,8 @@ pub(super) enum Doubt {
     NoMatch(String),
     /// The server rejected the calls to this host or endpoint, because it has no mock for them.
     Rejected(String),
+    /// The verdict depends on a node that did not run as the file has it.
+    Replaced(String),
     /// These calls would have bypassed ackdrop.
     Blocked(Vec<BlockedCall>),
     /// The drill was stopped while it still watched or confirmed.

@@ -36,6 +36,11 @@ pub(super) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: 
             text.clone(),
             "Remove that failure, and drill again.",
         ),
+        Doubt::Replaced(text) => advice(
+            "The verdict depends on a node that did not run as it is",
+            text.clone(),
+            "Give the workflow what that node needs: pinned data, an event (-d), a test database (--credentials) or the file of its sub-workflow.",
+        ),
         Doubt::Varies(text) => advice("The results vary", text.clone(), steady),
         Doubt::Trouble(Trouble::Timeout(limit)) => advice(
             "A run did not end",

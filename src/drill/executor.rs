@@ -1,6 +1,6 @@
 //! One run: sends the event, sends it again as the scenario says, and waits until nothing more can be expected.
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -14,14 +14,17 @@ use super::doubt::Doubt;
 use super::error::DrillError;
 use super::faulting::{Demand, FaultDriver};
 use super::process::ProcessTree;
+use super::rejections::Rejections;
 use super::request::Request;
 use super::run::{Run, Trouble, Try, TryReason};
 use super::scenario::{Redelivery, ScenarioName};
 use super::session::{Pace, Session};
+use super::trigger::start_execution;
 use super::trigger_end::{EndKind, TriggerEnd};
 use super::verdict::judge;
 use crate::client::ClientError;
 use crate::ledger::summary::Transport;
+use crate::n8n::{Insight, N8nError, Start, Variant, Workflow};
 
 /// How long nothing must come when nothing is expected, if each call shows its run. A later call still counts for the right run.
 const SHORT_QUIET: Duration = Duration::from_millis(200);
@@ -43,6 +46,25 @@ enum Interruption {
 impl From<ClientError> for Interruption {
     fn from(error: ClientError) -> Self {
         Self::Error(error.into())
+    }
+}
+
+impl From<N8nError> for Interruption {
+    fn from(error: N8nError) -> Self {
+        Self::Error(DrillError::Workflow(error.to_string()))
+    }
+}
+
+/// Returns the copy of an n8n workflow that a scenario needs.
+fn variant(insight: &Insight, baseline: &Baseline, name: ScenarioName) -> Variant {
+    let time = name.call.and_then(|call| baseline.calls[call].request.arrived);
+    match (
+        name.scenario.redelivery,
+        time.and_then(|time| insight.nodes_at(time).pop()),
+    ) {
+        (Redelivery::Concurrent, _) => insight.aligned(),
+        (Redelivery::AfterError, Some(node)) if name.scenario.waits() => Variant::Impatient(node.name().to_owned()),
+        _ => Variant::Plain,
     }
 }
 
@@ -86,6 +108,14 @@ pub(super) fn execute<'s>(
             known_wait: None,
         };
         let result = execution.perform().await;
+        if session.resets() {
+            let rejected = Rejections::read(session.options).await?;
+            session
+                .rejections
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .add(&rejected);
+        }
         execution.finish(result).await
     })
 }
@@ -114,6 +144,12 @@ struct Execution<'s> {
 impl Execution<'_> {
     async fn perform(&mut self) -> Result<(), Interruption> {
         let (options, redelivery) = (self.session.options, self.name.scenario.redelivery);
+        if let Some(workflow) = options.workflow() {
+            workflow
+                .begin(&self.run.id, &variant(&workflow.insight, self.baseline, self.name))
+                .await?;
+            self.begun = Instant::now();
+        }
         self.faults.arm(&self.run.id).await?;
         self.start(TryReason::First);
         if redelivery == Redelivery::Concurrent {
@@ -124,10 +160,37 @@ impl Execution<'_> {
             self.wait_for_worker().await?;
         }
         self.faults.end_outage(&self.run);
-        let has_failed = self.run.final_error().is_some();
+        if options.only_warns(self.name) {
+            match redelivery {
+                Redelivery::ManualRetry => self.start(TryReason::ManualRetry),
+                Redelivery::Always(_) => self.start(TryReason::AfterSuccess),
+                _ => {}
+            }
+            return self.settle(true).await;
+        }
+        self.redeliver().await?;
+        if self.faults.release_all("answer").await? {
+            self.session.recorder.lock().touch(self.index);
+        }
+        self.sweep().await?;
+        if options.insight().is_some_and(|insight| insight.ticks()) && !options.once {
+            self.settle(false).await?;
+            self.start(TryReason::NextTick);
+        }
+        self.settle(true).await
+    }
+
+    /// Sends the event again if its sender has seen an error, or if the scenario says so.
+    async fn redeliver(&mut self) -> Result<(), Interruption> {
+        let options = self.session.options;
+        // An execution can fail after its sender got a response.
+        let has_failed = self
+            .run
+            .final_error()
+            .is_some_and(|end| end.status.is_none_or(|status| status >= 400));
         if has_failed && options.redelivers() && self.name != ScenarioName::BASELINE {
             self.start(TryReason::AfterError);
-        } else if let Redelivery::Always(pause) = redelivery
+        } else if let Redelivery::Always(pause) = self.name.scenario.redelivery
             && !(has_failed || options.once)
             && options.trigger.can_come_twice()
             && (self.name.call.is_none() || judge(self.baseline, self.name, &self.run).duplicates.is_empty())
@@ -135,11 +198,18 @@ impl Execution<'_> {
             options.stop.run_until_cancelled(sleep(pause)).await;
             self.start(TryReason::AfterSuccess);
         }
-        self.settle(false).await?;
-        if self.faults.release_all("answer").await? {
-            self.session.recorder.lock().touch(self.index);
-        }
-        for _ in 0..if options.sweep.is_some() { 2 } else { 0 } {
+        self.settle(false).await
+    }
+
+    async fn sweep(&mut self) -> Result<(), Interruption> {
+        let options = self.session.options;
+        let has_own = options
+            .insight()
+            .is_some_and(|insight| insight.sweepers().next().is_some());
+        for _ in 0..if options.sweep.is_some() || has_own { 2 } else { 0 } {
+            if has_own {
+                self.settle(false).await?;
+            }
             self.start(TryReason::Sweep);
             self.settle(false).await?;
             let end = self.run.tries.last().and_then(|sweep| sweep.end.as_ref());
@@ -148,7 +218,7 @@ impl Execution<'_> {
                 return Err(Interruption::Error(DrillError::Workflow(text)));
             }
         }
-        self.settle(true).await
+        Ok(())
     }
 
     /// Leaves no rule behind, and after an interruption no process either.
@@ -172,18 +242,30 @@ impl Execution<'_> {
             true => request.wrote(),
             false => self.run.touched.first() == Some(&request.id),
         };
-        self.run.outlived_trigger |= late.any(counts);
+        self.run.outlived_trigger |= self.session.options.workflow().is_none() && late.any(counts);
         Ok(disarmed.map(|()| self.run)?)
     }
 
     fn start(&mut self, reason: TryReason) {
         let options = self.session.options;
         let firewall = options.firewall.as_ref();
-        let (end, tree) = match (reason, &options.sweep) {
-            (TryReason::Sweep, Some(sweep)) => sweep.start(&self.run.id, None, firewall),
+        let (end, tree) = match (reason, &options.sweep, options.workflow()) {
+            (TryReason::Sweep, Some(sweep), _) => sweep.start(&self.run.id, None, firewall),
+            (_, _, Some(workflow)) => {
+                let start = match reason {
+                    TryReason::Sweep => Start::Sweepers,
+                    TryReason::ManualRetry => Start::Retry,
+                    _ => Start::Trigger,
+                };
+                (start_execution(workflow, start).boxed(), None)
+            }
             _ => options.trigger.start(&self.run.id, options.sign.as_ref(), firewall),
         };
         let (index, after) = (self.run.tries.len(), self.session.recorder.lock().last_id());
+        let is_second_sweep = reason == TryReason::Sweep && self.run.has_try(reason) && options.workflow().is_some();
+        if is_second_sweep || reason == TryReason::NextTick {
+            self.run.recurs_after.get_or_insert(after);
+        }
         self.run.tries.push(Try {
             reason,
             after,
@@ -249,7 +331,14 @@ impl Execution<'_> {
     }
 
     /// Returns whether nothing more is expected, now that the tries have ended.
-    async fn is_settled(&mut self, is_last: bool) -> Result<bool, ClientError> {
+    async fn is_settled(&mut self, is_last: bool) -> Result<bool, Interruption> {
+        let workflow = self.session.options.workflow();
+        if let Some(workflow) = workflow {
+            if !workflow.is_idle().await? {
+                return Ok(false);
+            }
+            self.session.recorder.catch_up().await?;
+        }
         let had_processes = !self.trees.is_empty();
         self.trees.retain(ProcessTree::is_running);
         let has_processes = !self.trees.is_empty();
@@ -264,7 +353,7 @@ impl Execution<'_> {
         });
         if self.boundary.is_none() && !has_processes {
             self.boundary = Some(record.last_id());
-            self.run.outlived_trigger = is_open;
+            self.run.outlived_trigger = is_open && workflow.is_none();
         }
         let (own_event, any_event) = (record.last_event(self.index), record.last_activity());
         record.fill(&mut self.run);
@@ -276,6 +365,7 @@ impl Execution<'_> {
         }
         let wait = match self.known_wait {
             _ if self.session.options.is_self_contained() && !has_processes => Duration::ZERO,
+            _ if workflow.is_some() && !self.session.may_call_late() && !has_processes => Duration::ZERO,
             Some((at, was_last, wait)) if (at, was_last) == (own_event, is_last) => wait,
             _ => self.quiet_time(is_last, has_processes),
         };
@@ -328,9 +418,13 @@ impl Execution<'_> {
             ..
         } = self.session;
         self.run.killed_after = Some(recorder.lock().last_id());
-        let limit = match &options.worker {
-            Some(commands) => commands.kill().await.map(|()| KILL_LIMIT).map_err(worker_trouble)?,
-            None => {
+        let limit = match (&options.worker, options.workflow()) {
+            (Some(commands), _) => commands.kill().await.map(|()| KILL_LIMIT).map_err(worker_trouble)?,
+            (None, Some(workflow)) => {
+                workflow.kill();
+                KILL_LIMIT
+            }
+            (None, None) => {
                 self.trees.iter().for_each(ProcessTree::kill);
                 if options.is_self_contained() {
                     KILL_LIMIT
@@ -355,7 +449,11 @@ impl Execution<'_> {
         }
         self.faults.release_all("answer").await?;
         self.faults.disarm().await?;
-        let Some(commands) = &options.worker else { return Ok(()) };
+        let commands = match (&options.worker, options.workflow()) {
+            (Some(commands), _) => commands,
+            (None, Some(workflow)) => return self.restart(workflow).await,
+            (None, None) => return Ok(()),
+        };
         if self.run.survived_kill {
             let text = "The worker still waited for its response after the command of --worker-kill.";
             return Err(worker_trouble(text.to_owned()));
@@ -368,6 +466,17 @@ impl Execution<'_> {
         }
         recorder.lock().touch(self.index);
         Ok(())
+    }
+
+    /// Starts n8n again after it was killed.
+    async fn restart(&mut self, workflow: &Workflow) -> Result<(), Interruption> {
+        while let Some((index, end)) = self.running.next().await {
+            self.note_end(index, end).await?;
+        }
+        let begun = Instant::now();
+        let restarted = self.session.options.stop.run_until_cancelled(workflow.restart()).await;
+        self.deadline += begun.elapsed();
+        Ok(restarted.ok_or(Interruption::Error(DrillError::Stopped))??)
     }
 
     /// Waits until the restarted worker does the job of a new event. Listening is not enough: a server may do so long before it works.

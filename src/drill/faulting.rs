@@ -231,6 +231,9 @@ impl<'s> FaultDriver<'s> {
 
     async fn end_due_holds(&mut self, run: &mut Run, running: usize) -> Result<Option<Demand>, ClientError> {
         let fault = self.name.scenario.fault;
+        // No claim of an n8n workflow expires within the usual limit, unless a server keeps it. So one redelivery shows all.
+        let insight = self.session.options.insight();
+        let is_brief = self.hold_limit == HOLD_LIMIT && insight.is_some_and(|insight| !insight.uses_server());
         let mut demand = None;
         for mut held in std::mem::take(&mut self.held) {
             let id = held.request.id;
@@ -246,7 +249,8 @@ impl<'s> FaultDriver<'s> {
             let is_due = match fault {
                 // A copy that has ended does not come any more, and one with the same key is rejected without a hold.
                 Injection::Align => (running < 2 && !self.baseline.is_async) || self.is_repeated(&held, run, false),
-                _ => self.name.scenario.redelivery == Redelivery::WhileHeld && self.is_repeated(&held, run, true),
+                _ if self.name.scenario.redelivery != Redelivery::WhileHeld => false,
+                _ => self.is_repeated(&held, run, true) || (is_brief && self.redeliveries > 0 && running < 2),
             };
             if is_late || is_due {
                 let is_released = self.release(&held.hold, Value::Null).await?;
@@ -262,7 +266,7 @@ impl<'s> FaultDriver<'s> {
             let next = REDELIVERIES
                 .get(self.redeliveries)
                 .filter(|_| self.name.scenario.redelivery == Redelivery::WhileHeld);
-            if next.is_some_and(|part| held.since.elapsed() >= held.limit.mul_f32(*part)) && running < 2 {
+            if next.is_some_and(|part| is_brief || held.since.elapsed() >= held.limit.mul_f32(*part)) && running < 2 {
                 self.redeliveries += 1;
                 demand = Some(Demand::Redeliver);
             }

@@ -56,7 +56,14 @@ pub(super) fn findings(outcome: &DrillOutcome) -> Vec<Finding> {
 
 fn keys<'o>(outcome: &DrillOutcome, result: &'o ScenarioResult) -> Vec<(Key, Option<&'o Duplicate>)> {
     let judgement = &result.judgement;
-    let group = |call: usize| outcome.baseline.calls[call].group;
+    let group = |call: usize| {
+        let node = outcome.names[call].node();
+        let first_of_node = outcome
+            .names
+            .iter()
+            .position(|name| node.is_some() && name.node() == node);
+        first_of_node.unwrap_or(outcome.baseline.calls[call].group)
+    };
     let of_duplicate = |duplicate: &'o Duplicate| {
         let effect = &duplicate.repeat;
         // A webhook, a database row and a call to an unknown service each have one fix, whatever repeats them.
@@ -65,7 +72,7 @@ fn keys<'o>(outcome: &DrillOutcome, result: &'o ScenarioResult) -> Vec<(Key, Opt
             || !effect.is_modelled()
             || !effect.adds_up();
         let key = match cause(outcome, result, duplicate) {
-            Cause::Retry | Cause::Sweeper | Cause::Unguarded if has_own_fix => {
+            Cause::Retry | Cause::Sweeper | Cause::Unguarded if has_own_fix && outcome.insight.is_none() => {
                 Key::Duplicate(Cause::Retry, duplicate.call.map(group))
             }
             Cause::Unguarded => Key::Duplicate(Cause::Unguarded, None),

@@ -1,15 +1,15 @@
 //! `ackdrop drill`: runs the user's workflow again and again, with one failure each time, and judges what exists at the end.
 //!
 //! It uses only the admin API, and knows providers only by the summaries of their requests. Every run has a number of its own in place
-//! of `{run}`, so nothing is reset between runs. A test checks that the files import each other without a cycle.
+//! of `{run}`, so nothing is reset between runs, except for a workflow file. A test checks that the files import each other without a cycle.
 //!
-//! - What was observed: `request`, `trigger_end` and `run`. What to try: `scenario`, `assumption`, `options` and `plan`.
+//! - What was observed: `request`, `trigger_end` and `run`. What to try: `scenario`, `assumption`, `options`, `plan` and `by_node` (for n8n).
 //! - The verdict, in pure functions: `signature` (how alike two things are), `state` (what exists after a run), `neighbours` (other
 //!   clients' calls), `baseline`, `compare`, `doubt`, `recalculation` (an update that adds), `unmodelled` (what a mock did not
 //!   understand), `verdict` and `baseline_verdict`.
 //! - Its words: `names`, `repeat` (commands to paste), `network` (blocked calls), `outcome`, `cause`, `advice`, `doubt_advice`,
-//!   `findings` and `report`.
-//! - One run: `process`, `trigger`, `worker`, `recorder` (follows the server), `rules`, `session`, `injector` (which call gets the
+//!   `findings`, `set` (several drills) and `report`.
+//! - One run: `process`, `trigger`, `worker`, `recorder` (follows the server), `rules`, `rejections`, `session`, `injector` (which call gets the
 //!   fault), `faulting` (applies it) and `executor`.
 //! - All runs: `preparation` (the baseline) and `scheduler`.
 //! - `deprecated` has the Rust items of earlier releases.
@@ -18,6 +18,7 @@ mod advice;
 mod assumption;
 mod baseline;
 mod baseline_verdict;
+mod by_node;
 mod cause;
 mod compare;
 mod deprecated;
@@ -38,6 +39,7 @@ mod preparation;
 mod process;
 mod recalculation;
 mod recorder;
+mod rejections;
 mod repeat;
 pub(crate) mod report;
 mod request;
@@ -46,6 +48,7 @@ mod run;
 mod scenario;
 mod scheduler;
 mod session;
+mod set;
 mod signature;
 mod state;
 mod trigger;
@@ -70,6 +73,7 @@ pub use self::repeat::quoted;
 pub(crate) use self::repeat::{header_argument, quoted_without_secrets};
 pub(crate) use self::scenario::ScenarioName;
 pub(crate) use self::scheduler::{DrillStep, run};
+pub(crate) use self::set::{DrillSet, Subject};
 pub use self::trigger::Trigger;
 pub use self::trigger_end::{EndKind, TriggerEnd};
 pub(crate) use self::verdict::Verdict;

@@ -8,12 +8,13 @@ use tokio_util::sync::CancellationToken;
 
 use super::assumption::Assumption;
 use super::repeat::{quoted_without_secrets, script_without_secrets};
-use super::scenario::ScenarioName;
+use super::scenario::{Injection, Redelivery, ScenarioName};
 use super::trigger::Trigger;
 use super::worker::WorkerCommands;
 use crate::client::SuiteClient;
 use crate::deliver::{SignatureScheme, SigningSecret};
 use crate::firewall::Firewall;
+use crate::n8n::{Insight, Workflow};
 
 /// How long nothing must come until a run is over, unless the user says otherwise: above the longest wait between two tries of n8n.
 pub const QUIET: Duration = Duration::from_secs(6);
@@ -102,9 +103,31 @@ impl DrillOptions {
         matches!(self.trigger, Trigger::Command { .. })
     }
 
-    /// Returns whether only the processes of the drilled command can call, so that a run is over when they have ended.
+    pub(super) fn workflow(&self) -> Option<&Workflow> {
+        match &self.trigger {
+            Trigger::Workflow { workflow, .. } => Some(workflow),
+            _ => None,
+        }
+    }
+
+    pub(super) fn insight(&self) -> Option<&Arc<Insight>> {
+        self.workflow().map(|workflow| &workflow.insight)
+    }
+
+    /// Returns whether a scenario only leads to a warning: it takes a person's doing, or a trigger that misfires.
+    pub(super) fn only_warns(&self, name: ScenarioName) -> bool {
+        let is_second_start = name.call.is_none() && name != ScenarioName::BASELINE && !self.trigger.can_come_twice();
+        is_second_start || name.scenario.redelivery == Redelivery::ManualRetry
+    }
+
+    /// Returns whether a scenario kills a process that all runs share.
+    pub(super) fn kills_worker(&self, name: ScenarioName) -> bool {
+        name.scenario.fault == Injection::Kill && (self.worker.is_some() || self.workflow().is_some())
+    }
+
+    /// Returns whether only what the drill starts can call, so that a run is over when its processes or executions have ended.
     pub(super) fn is_self_contained(&self) -> bool {
-        self.is_private && self.is_command() && self.worker.is_none()
+        self.is_private && (self.is_command() || self.workflow().is_some()) && self.worker.is_none()
     }
 
     /// Returns whether the sender of the event sends it again after an error.

@@ -12,11 +12,11 @@ use super::doubt::Doubt;
 use super::names::{CallName, shortened};
 use super::network::DirectConnections;
 use super::options::DrillOptions;
-use super::run::Run;
+use super::run::{Run, TryReason};
 use super::scenario::{Injection, Redelivery, ScenarioName};
 use super::trigger::Trigger;
 use super::verdict::{Judgement, Verdict, judge};
-use crate::n8n::Change;
+use crate::n8n::{Change, Insight};
 use crate::terminal::printable;
 
 /// The result of a drill, also of one that is under way.
@@ -50,6 +50,11 @@ pub(crate) struct DrillOutcome {
     pub(super) direct: DirectConnections,
     pub(super) date: String,
     pub(super) n8n: Option<UsedN8n>,
+    pub(super) insight: Option<Arc<Insight>>,
+    /// The scenarios that had a duplicate and do not count for the verdict.
+    pub(super) warnings: Vec<ScenarioResult>,
+    /// The nodes that write and that no drill of their trigger has reached.
+    pub(super) unreached: Vec<String>,
 }
 
 /// A temporary n8n, and what was changed for it.
@@ -142,6 +147,7 @@ impl DrillOutcome {
             arguments: options.command_line(),
             date: today(),
             n8n,
+            insight: options.insight().cloned(),
             ..Self::default()
         };
         outcome.judge_again(|_| {});
@@ -150,16 +156,65 @@ impl DrillOutcome {
 
     /// Makes the outcome of a drill that could not run, so that no earlier report stays in its place.
     pub(crate) fn of_error(options: &DrillOptions, text: &str) -> Self {
-        let mut outcome = Self {
+        Self {
             arguments: options.command_line(),
-            event: "event".to_owned(),
             direct: DirectConnections::of(options, false),
+            ..Self::of_failure(text)
+        }
+    }
+
+    /// Does the same for a workflow that did not get as far as having settings.
+    pub(crate) fn of_failure(text: &str) -> Self {
+        let mut outcome = Self {
+            event: "event".to_owned(),
             doubt: Some(Doubt::Error(text.to_owned())),
             date: today(),
             ..Self::default()
         };
         outcome.judge_again(|_| {});
         outcome
+    }
+
+    /// Returns why the drill could not run.
+    pub(crate) fn error(&self) -> Option<&str> {
+        match &self.doubt {
+            Some(Doubt::Error(text)) => Some(text),
+            _ => None,
+        }
+    }
+
+    /// Notes the writes that no drill has reached, each with whether it has Retry On Fail. One of those is too likely a duplicate to pass.
+    pub(crate) fn leave_unreached(&mut self, writes: &[(String, bool)]) {
+        self.unreached = writes
+            .iter()
+            .map(|(node, _)| format!("\"{}\"", printable(node)))
+            .collect();
+        if let Some(at) = writes
+            .iter()
+            .position(|(_, retries)| *retries)
+            .filter(|_| self.is_whole)
+        {
+            let text = format!(
+                "{} writes with Retry On Fail, and no event reached it.",
+                self.unreached[at]
+            );
+            self.doubt.get_or_insert(Doubt::Replaced(text));
+            self.judge_again(|_| {});
+        }
+    }
+
+    /// Returns whether a sweeper wrote anything in any run.
+    pub(crate) fn has_swept(&self) -> bool {
+        let mut runs = self
+            .results
+            .iter()
+            .map(|result| &result.run)
+            .chain([&self.baseline.run]);
+        runs.any(|run| {
+            run.requests
+                .iter()
+                .any(|request| request.wrote() && run.reason_of(request.id) == TryReason::Sweep)
+        })
     }
 
     /// Adds a result, in place of an earlier one of its scenario.
@@ -207,13 +262,33 @@ impl DrillOutcome {
         self.pending.extend(done.map(|result| result.name));
     }
 
-    /// Drops a late commit if its client is known to outwait the hold limit, and returns whether it did.
+    /// Drops a late commit if its client is known to outwait the hold limit, and a further kill of n8n at a call that is known to repeat.
+    /// Returns whether it did.
     pub(super) fn skip_if_pointless(&mut self, name: ScenarioName) -> bool {
         let has_waited = |result: &ScenarioResult| {
             let is_plain = result.name.scenario.redelivery == Redelivery::AfterError;
             result.name.call == name.call && is_plain && result.run.client_waited
         };
-        let is_pointless = name.scenario.fault == Injection::CommitLate && self.results.iter().any(has_waited);
+        let is_kill = |name: ScenarioName| name.scenario.fault == Injection::Kill && self.insight.is_some();
+        let repeats = |result: &ScenarioResult| {
+            result
+                .judgement
+                .duplicates
+                .iter()
+                .any(|duplicate| duplicate.call == name.call)
+        };
+        let is_known = is_kill(name)
+            && self.is_whole
+            && self.results.iter().any(|result| is_kill(result.name))
+            && self.results.iter().any(repeats);
+        if is_known {
+            self.omitted.push((
+                name.to_string(),
+                "that call is repeated without a crash, too".to_owned(),
+            ));
+        }
+        let is_pointless =
+            is_known || (name.scenario.fault == Injection::CommitLate && self.results.iter().any(has_waited));
         self.pending.retain(|pending| !is_pointless || *pending != name);
         is_pointless
     }
@@ -284,7 +359,7 @@ pub(super) fn call_names(baseline: &Baseline) -> Vec<CallName> {
     calls.clone().map(named).collect()
 }
 
-fn today() -> String {
+pub(super) fn today() -> String {
     let date = format_description!("[day padding:none] [month repr:long] [year]");
     OffsetDateTime::now_utc().format(date).unwrap_or_default()
 }

@@ -1,6 +1,7 @@
 //! Which scenarios a drill runs, and which it leaves out.
 
 use super::baseline::Baseline;
+use super::by_node::CallsByNode;
 use super::error::DrillError;
 use super::options::DrillOptions;
 use super::scenario::{Applies, Injection, Point, Redelivery, SCENARIOS, Scenario, ScenarioName};
@@ -10,6 +11,8 @@ use crate::ledger::summary::{Action, Transport};
 #[derive(Debug, Default)]
 pub(super) struct Plan {
     pub(super) scenarios: Vec<ScenarioName>,
+    /// Those that can only lead to a warning.
+    pub(super) warnings: Vec<ScenarioName>,
     /// What is left out although it could show something, each with the reason.
     pub(super) omitted: Vec<(String, String)>,
 }
@@ -22,7 +25,10 @@ impl Plan {
     /// Fails if `--only` names a scenario that this workflow cannot have.
     pub(super) fn new(options: &DrillOptions, baseline: &Baseline) -> Result<Self, DrillError> {
         let mut plan = Self::default();
-        let sampled = sampled_calls(baseline);
+        let nodes = options.insight().map(|insight| CallsByNode::new(insight, baseline));
+        let sampled = nodes
+            .as_ref()
+            .map_or_else(|| sampled_calls(baseline), CallsByNode::sampled);
         let at_calls = sampled.iter().flat_map(|call| {
             let scenarios = SCENARIOS.iter().filter(|scenario| scenario.point != Point::Event);
             scenarios.map(|scenario| ScenarioName {
@@ -32,11 +38,14 @@ impl Plan {
         });
         let at_event = SCENARIOS.iter().filter(|scenario| scenario.point == Point::Event);
         let all = at_calls.chain(at_event.map(|scenario| ScenarioName { call: None, scenario }));
-        let all: Vec<_> = all.filter(|name| inapplicable(baseline, *name).is_none()).collect();
+        let all: Vec<_> = all
+            .filter(|name| inapplicable(options, baseline, *name).is_none())
+            .collect();
         let wanted = match &options.only[..] {
             [] => all
                 .into_iter()
                 .filter(|name| is_worth_running(baseline, &sampled, *name))
+                .filter(|name| nodes.as_ref().is_none_or(|nodes| nodes.is_worth_running(*name)))
                 .collect(),
             only => selected(options, baseline, &all, only)?,
         };
@@ -45,23 +54,28 @@ impl Plan {
             match is_skipped
                 .then_some("--skip")
                 .or_else(|| impossible(options, baseline, name))
+                .or_else(|| nodes.as_ref().filter(|_| options.only.is_empty())?.why_not(name))
             {
-                None if plan.scenarios.contains(&name) => {}
+                None if plan.scenarios.contains(&name) || plan.warnings.contains(&name) => {}
+                None if options.only_warns(name) => plan.warnings.push(name),
                 None => plan.scenarios.push(name),
                 Some(why) => plan.omit(name.scenario.name, why),
             }
         }
-        if plan.scenarios.is_empty() && !options.only.contains(&ScenarioName::BASELINE) {
+        let is_meant =
+            options.only.contains(&ScenarioName::BASELINE) || (!options.only.is_empty() && !plan.warnings.is_empty());
+        if plan.scenarios.is_empty() && !is_meant {
             return Err(DrillError::Workflow("--skip leaves no scenario to run".to_owned()));
         }
         if !options.only.is_empty() {
             plan.omit("all other scenarios", "--only");
         } else if sampled.len() < baseline.calls.len() {
             let calls = format!("{} calls", baseline.calls.len() - sampled.len());
-            plan.omit(
-                &calls,
-                "only the first, a middle and the last of like calls are drilled",
-            );
+            let why = match nodes {
+                Some(_) => "only the first and the last call of a node are drilled",
+                None => "only the first, a middle and the last of like calls are drilled",
+            };
+            plan.omit(&calls, why);
         }
         Ok(plan)
     }
@@ -87,7 +101,7 @@ fn selected(
             None => all.iter().copied().filter(|one| name.selects(*one)).collect(),
         };
         let obstacle = |one: &ScenarioName| {
-            inapplicable(baseline, *one).or_else(|| impossible(options, baseline, *one).map(str::to_owned))
+            inapplicable(options, baseline, *one).or_else(|| impossible(options, baseline, *one).map(str::to_owned))
         };
         if names.iter().all(|one| obstacle(one).is_some()) {
             let why = names.first().and_then(obstacle);
@@ -111,7 +125,10 @@ fn sampled_calls(baseline: &Baseline) -> Vec<usize> {
 }
 
 /// Returns why a scenario makes no sense at its call.
-fn inapplicable(baseline: &Baseline, name: ScenarioName) -> Option<String> {
+fn inapplicable(options: &DrillOptions, baseline: &Baseline, name: ScenarioName) -> Option<String> {
+    if name.scenario.redelivery == Redelivery::ManualRetry && options.workflow().is_none() {
+        return Some("it needs a workflow file".to_owned());
+    }
     let calls = baseline.calls.len();
     if name.scenario.point == Point::NextCall && name.faulted_call() == Some(calls) {
         return Some("no call follows that one".to_owned());
@@ -151,10 +168,13 @@ fn is_worth_running(baseline: &Baseline, sampled: &[usize], name: ScenarioName) 
 fn impossible(options: &DrillOptions, baseline: &Baseline, name: ScenarioName) -> Option<&'static str> {
     let Scenario { fault, redelivery, .. } = name.scenario;
     let is_only_redelivery = *redelivery == Redelivery::WhileHeld || *fault == Injection::None;
-    if (is_only_redelivery || *redelivery == Redelivery::Concurrent) && !options.trigger.can_come_twice() {
+    if options.only_warns(name) {
+        return (options.once && *redelivery != Redelivery::Concurrent).then_some("--once");
+    }
+    if is_only_redelivery && !options.trigger.can_come_twice() {
         return Some("its trigger never sends an event twice");
     }
-    let kills_command = *fault == Injection::Kill && options.worker.is_none();
+    let kills_command = *fault == Injection::Kill && !options.kills_worker(name);
     let is_own_call = |call: usize| !baseline.is_async && baseline.calls[call].request.id <= baseline.run.ended_after;
     if kills_command && !(options.is_command() && name.faulted_call().is_some_and(is_own_call)) {
         return Some("needs --worker-kill");

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use http::Method;
-use serde_json::Value;
 
 use super::baseline::Baseline;
 use super::doubt::{Doubt, disturbance};
@@ -64,8 +63,16 @@ pub(super) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
     if baseline.calls.is_empty() {
         return Err(DrillError::KnownEvent(knows_its_event(options)));
     }
-    baseline.is_async =
-        baseline.is_async || (!options.is_self_contained() && ends_early(session, &baseline, pace).await?);
+    if let Some(insight) = options.insight() {
+        baseline.has_samples = insight.has_samples();
+        for call in &mut baseline.calls {
+            call.replaced_guard = call.request.arrived.and_then(|time| insight.replaced_guard_at(time));
+        }
+    }
+    baseline.is_async = baseline.is_async
+        || (!options.is_self_contained()
+            && options.workflow().is_none()
+            && ends_early(session, &baseline, pace).await?);
     Ok((baseline, doubt.map(Doubt::Disturbed)))
 }
 
@@ -126,56 +133,12 @@ fn explained(error: DrillError, run: &Run) -> DrillError {
     }
 }
 
-/// The hosts and paths that the server has rejected so far.
-#[derive(Debug)]
-pub(super) struct Rejections(Value);
-
-impl Rejections {
-    pub(super) async fn read(options: &DrillOptions) -> Result<Self, ClientError> {
-        Ok(Self(options.client.json(Method::GET, "/_stats", None).await?.1))
-    }
-
-    /// Returns the hosts that were rejected since then, without those that only get telemetry.
-    pub(super) fn hosts_since(&self, before: &Self) -> Vec<String> {
-        let count = |stats: &Self, host: &str| stats.0["refused_hosts"][host].as_u64();
-        let hosts = self.0["refused_hosts"]
-            .as_object()
-            .into_iter()
-            .flatten()
-            .map(|(host, _)| host);
-        let hosts = hosts.filter(|host| count(self, host) > count(before, host));
-        let names = hosts.map(|host| host.trim_end_matches(":443").trim_end_matches(":80").to_owned());
-        names.filter(|host| !crate::n8n::is_own_host(host)).collect()
-    }
-
-    /// Returns the last unknown path, if one was asked for at least so often since then.
-    pub(super) fn path_since(&self, before: &Self, times: u64) -> Option<String> {
-        let count = |stats: &Self| stats.0["unmatched"].as_u64().unwrap_or_default();
-        let last = self.0["unmatched_last"].as_array()?.last()?.as_str()?;
-        (count(self) >= count(before) + times).then(|| last.to_owned())
-    }
-
-    /// Adds to an error what was rejected since then.
-    pub(super) fn explain(&self, before: &Self, mut error: DrillError) -> DrillError {
-        let hosts = self.hosts_since(before);
-        if !hosts.is_empty() {
-            error = error.with_line(&format!(
-                "It called hosts that ackdrop does not mock: {}.",
-                hosts.join(", ")
-            ));
-        }
-        match self.path_since(before, 1) {
-            Some(path) => error.with_line(&format!("It called a path that ackdrop does not know: {path}.")),
-            None => error,
-        }
-    }
-}
-
 /// Returns the reason why there may have been no call.
 async fn no_call(options: &DrillOptions, run: &Run) -> Result<String, ClientError> {
     let addresses = options.client.json(Method::GET, "/_addresses", None).await?.1;
     let smtp = addresses["smtp"].as_str().or_else(|| addresses["smtp"][0].as_str());
     let remedy = match options.is_self_contained() {
+        _ if options.workflow().is_some() => "Its writes did not run again, although they had before the drill.".to_owned(),
         true => "It must use the variables that it gets, such as HTTPS_PROXY and SMTP_HOST. For a command that only enqueues a job, start ackdrop and the worker first.".to_owned(),
         false => format!(
             "Point it here: its mail server is {}, and HTTPS_PROXY is {}.\n`ackdrop env` prints all variables; start your program with them.\nIf its first call comes later than {} s after its response, let the drill wait longer (--quiet).",

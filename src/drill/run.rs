@@ -24,6 +24,8 @@ pub(super) struct Run {
     pub(super) failed_after: u64,
     /// The last request before the worker or the command was killed.
     pub(super) killed_after: Option<u64>,
+    /// The last request before the next tick or the second sweep of an n8n workflow. What follows is partly meant to repeat.
+    pub(super) recurs_after: Option<u64>,
     /// Whether the client still waited at the end of a hold.
     pub(super) client_waited: bool,
     /// Whether a held call was still open after the command that the drill ran was killed.
@@ -63,6 +65,9 @@ pub(super) enum TryReason {
     AfterError,
     AfterSuccess,
     Sweep,
+    NextTick,
+    /// A person pressed Retry in n8n.
+    ManualRetry,
 }
 
 /// What kept a run from its end.
@@ -117,6 +122,17 @@ impl Run {
     pub(super) fn try_number(&self, request: u64) -> usize {
         let starts = self.tries.iter().map(|one| one.after).chain(self.killed_after);
         starts.filter(|after| *after < request).count()
+    }
+
+    /// Returns the run with only its recurring requests, or with only the others.
+    pub(super) fn part(&self, is_recurring: bool) -> Self {
+        let mut part = self.clone();
+        part.requests.retain(|request| self.recurs(request) == is_recurring);
+        part
+    }
+
+    pub(super) fn recurs(&self, request: &Request) -> bool {
+        self.recurs_after.is_some_and(|last| request.id > last)
     }
 
     /// Returns the number of requests that created or changed something.

@@ -63,6 +63,8 @@ pub(super) enum Redelivery {
     Concurrent,
     /// Again and again while the call is held.
     WhileHeld,
+    /// Never, but a person presses Retry on the failed execution in n8n.
+    ManualRetry,
 }
 
 /// The calls for which a scenario can show something new.
@@ -93,7 +95,7 @@ pub(super) static BASELINE: Scenario = Scenario {
 
 /// All scenarios. Of those that show one finding, the first is given as its example, so the quick ones come first.
 #[rustfmt::skip]
-pub(super) static SCENARIOS: [Scenario; 18] = {
+pub(super) static SCENARIOS: [Scenario; 19] = {
     use {Applies::*, Injection::*, Point::*, Redelivery::*};
     const fn row(
         name: &'static str, column: &'static str, (point, fault): (Point, Injection), redelivery: Redelivery, applies: Applies,
@@ -123,6 +125,7 @@ pub(super) static SCENARIOS: [Scenario; 18] = {
         row("hang", "timeout", (AfterCommit, Hold), AfterError, ANY, "the response to {call} does not come"),
         row("lease", "timeout", (AfterCommit, Hold), WhileHeld, ANY, "the {event} arrives again while {call} waits for its response"),
         row("late-commit", "timeout", (BeforeCommit, CommitLate), AfterError, NotSql, "{call} commits after its client gave up"),
+        row("manual-retry", "no response", (AfterCommit, Drop), ManualRetry, ANY, "the response to {call} is lost and a person presses Retry"),
     ]
 };
 

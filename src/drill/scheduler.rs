@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -21,12 +21,19 @@ use super::network::{self, DirectConnections};
 use super::options::DrillOptions;
 use super::outcome::{DrillOutcome, ScenarioResult};
 use super::plan::Plan;
-use super::preparation::{self, Rejections};
+use super::preparation;
 use super::recorder::Recorder;
+use super::rejections::Rejections;
 use super::run::Trouble;
-use super::scenario::{Injection, ScenarioName};
+use super::scenario::{Redelivery, ScenarioName};
 use super::session::{Pace, Session};
+use super::trigger_end::EndKind;
 use super::verdict::Verdict;
+
+/// How often a race inside one node is repeated. One round in a hundred has no duplicate.
+const MORE_RACES: usize = 3;
+/// About how long n8n takes to start again.
+const RESTART: Duration = Duration::from_secs(8);
 
 /// A step of a drill, for whoever shows its progress.
 #[derive(Clone, Debug)]
@@ -75,7 +82,17 @@ pub(crate) async fn run(
         error = session.recorder.follow(stream) => return Err(error.into()),
         result = scheduler.drill() => result,
     };
-    let after = Rejections::read(options).await?;
+    let (before, after) = match session.resets() {
+        true => (
+            Rejections::default(),
+            session
+                .rejections
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .clone(),
+        ),
+        false => (before, Rejections::read(options).await?),
+    };
     let direct = DirectConnections::of(options, result.as_ref().is_ok_and(|outcome| outcome.baseline.is_async));
     let blocked = direct.undeclared(options);
     let mut outcome = result.map_err(|error| {
@@ -94,7 +111,11 @@ pub(crate) async fn run(
         .map(Doubt::Rejected);
     let stopped = (options.stop.is_cancelled() && outcome.pending.is_empty()).then_some(Doubt::Stopped);
     let blocked = (!blocked.is_empty()).then_some(Doubt::Blocked(blocked));
-    outcome.doubt = blocked.or(outcome.doubt.take()).or(rejected).or(stopped);
+    let replaced = options
+        .insight()
+        .and_then(|insight| insight.doubt())
+        .map(Doubt::Replaced);
+    outcome.doubt = blocked.or(outcome.doubt.take()).or(rejected).or(stopped).or(replaced);
     outcome.judge_again(|_| {});
     Ok(outcome)
 }
@@ -131,7 +152,9 @@ impl Scheduler<'_> {
             self.run_pending(&mut outcome, if is_parallel { options.jobs } else { 1 })
                 .await?;
             if !self.has_grown(&outcome.baseline) || options.stop.is_cancelled() {
+                self.race_again(&mut outcome).await?;
                 self.confirm(&mut outcome).await?;
+                self.warn(&mut outcome, plan.warnings).await?;
                 return Ok(outcome);
             }
             if baseline_pace.is_patient {
@@ -149,6 +172,65 @@ impl Scheduler<'_> {
         }
     }
 
+    /// Runs a scenario alone. Returns none if the drill was stopped.
+    async fn run_alone(
+        &self,
+        outcome: &DrillOutcome,
+        name: ScenarioName,
+    ) -> Result<Option<ScenarioResult>, DrillError> {
+        match execute(self.session, &outcome.baseline, name, self.pace).await {
+            Err(DrillError::Stopped) => Ok(None),
+            run => Ok(Some(ScenarioResult::new(&outcome.baseline, name, run?))),
+        }
+    }
+
+    /// Repeats a race that had no duplicate, if aligned executions still lose it now and then.
+    async fn race_again(&mut self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
+        let is_close = self
+            .session
+            .options
+            .insight()
+            .is_some_and(|insight| insight.races_inside_node());
+        for _ in 0..if is_close { MORE_RACES } else { 0 } {
+            let race = outcome
+                .results
+                .iter()
+                .find(|result| result.name.scenario.redelivery == Redelivery::Concurrent);
+            let Some(race) = race.filter(|race| race.verdict() > Verdict::Inconclusive && !self.is_aborted) else {
+                break;
+            };
+            if let Some(again) = self
+                .run_alone(outcome, race.name)
+                .await?
+                .filter(|again| again.verdict() == Verdict::Duplicate)
+            {
+                self.record(outcome, again);
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs the scenarios that can only lead to a warning. Nobody can press Retry on an execution that a lost response leaves green.
+    async fn warn(&self, outcome: &mut DrillOutcome, names: Vec<ScenarioName>) -> Result<(), DrillError> {
+        for name in names.into_iter().filter(|_| !self.is_aborted) {
+            let lost = outcome.results.iter().find(|result| {
+                let scenario = result.name.scenario;
+                (result.name.call, scenario.point, scenario.fault)
+                    == (name.call, name.scenario.point, name.scenario.fault)
+            });
+            let stays_green = lost
+                .and_then(|lost| lost.run.first_end())
+                .is_some_and(|end| end.kind == EndKind::Success);
+            if !stays_green {
+                let result = self.run_alone(outcome, name).await?;
+                outcome
+                    .warnings
+                    .extend(result.filter(|result| result.verdict() == Verdict::Duplicate));
+            }
+        }
+        Ok(())
+    }
+
     /// Returns whether the baseline run has written more since it was taken to be over.
     fn has_grown(&self, baseline: &Baseline) -> bool {
         let mut now = baseline.run.clone();
@@ -156,14 +238,13 @@ impl Scheduler<'_> {
         let last = baseline.run.requests.last().map_or(0, |request| request.id);
         now.requests
             .iter()
-            .any(|request| request.id > last && request.wrote() && request.mentions(&now.id))
+            .any(|request| request.id > last && !now.recurs(request) && request.wrote() && request.mentions(&now.id))
     }
 
     /// Runs the pending scenarios, up to so many at a time, and then waits for late calls.
     async fn run_pending(&mut self, outcome: &mut DrillOutcome, jobs: usize) -> Result<(), DrillError> {
         let (session, baseline) = (self.session, Arc::clone(&outcome.baseline));
-        let kills_worker =
-            |name: &ScenarioName| name.scenario.fault == Injection::Kill && session.options.worker.is_some();
+        let kills_worker = |name: &ScenarioName| session.options.kills_worker(*name);
         let mut queue = outcome.pending.clone();
         queue.sort_by_key(|name| (kills_worker(name), name.scenario.waits() != (jobs > 1)));
         let mut queue = VecDeque::from(queue);
@@ -335,6 +416,13 @@ impl Scheduler<'_> {
         let waiting = outcome.pending.iter().filter(|name| name.scenario.waits()).count();
         let runs = (outcome.baseline.run.took * 2 + Duration::from_millis(300))
             * times(outcome.pending.len().div_ceil(jobs.min(2)));
+        if self.session.options.workflow().is_some() {
+            let kills = outcome
+                .pending
+                .iter()
+                .filter(|name| self.session.options.kills_worker(**name));
+            return runs + RESTART * times(kills.count());
+        }
         runs + self.pace.hold_limit * times(waiting.div_ceil(jobs)) + outcome.quiet.unwrap_or_default() * 2
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::options::DrillOptions;
 use super::process::ProcessTree;
 use super::recorder::Recorder;
+use super::rejections::Rejections;
 use super::rules::InstalledRules;
 use super::worker::StartedWorker;
 
@@ -16,6 +17,8 @@ pub(super) struct Session<'o> {
     pub(super) recorder: Recorder,
     pub(super) rules: InstalledRules,
     pub(super) worker: StartedWorker,
+    /// What the server has rejected in all runs, if it is reset before each.
+    pub(super) rejections: Mutex<Rejections>,
     /// The processes that commands left behind. Other runs may use them, so they end with the drill.
     leftovers: Mutex<Vec<ProcessTree>>,
 }
@@ -37,6 +40,7 @@ impl<'o> Session<'o> {
             recorder,
             rules: InstalledRules::default(),
             worker: StartedWorker::default(),
+            rejections: Mutex::default(),
             leftovers: Mutex::default(),
         }
     }
@@ -48,9 +52,15 @@ impl<'o> Session<'o> {
             .extend(trees);
     }
 
+    /// Returns whether each run begins with a reset of the server.
+    pub(super) fn resets(&self) -> bool {
+        self.options.insight().is_some_and(|insight| insight.resets)
+    }
+
     /// Returns whether anything can call between two runs.
     pub(super) fn may_call_late(&self) -> bool {
         let leftovers = self.leftovers.lock().unwrap_or_else(PoisonError::into_inner);
-        !self.options.is_self_contained() || leftovers.iter().any(ProcessTree::is_running)
+        !(self.options.is_self_contained() || (self.options.workflow().is_some() && self.options.worker.is_none()))
+            || leftovers.iter().any(ProcessTree::is_running)
     }
 }

@@ -47,6 +47,11 @@ impl Score {
         self.fits() && self.near_misses.0 == 0
     }
 
+    /// Returns whether fewer fields differ than in another score.
+    pub(super) fn is_closer_than(self, other: Self) -> bool {
+        (self.misses, self.near_misses) > (other.misses, other.near_misses)
+    }
+
     /// Returns the number of the pattern's fields that lack their words.
     pub(super) fn misses(self) -> usize {
         self.misses.0

@@ -13,7 +13,7 @@ use super::repeat::{command_without_secrets, header_argument, quoted_without_sec
 use super::trigger_end::{EndKind, TriggerEnd};
 use crate::deliver::{DeliveryTarget, HttpSender, OutgoingRequest, SendErrorKind, SigningSecret};
 use crate::firewall::Firewall;
-use crate::n8n::Workflow;
+use crate::n8n::{Start, Workflow};
 
 /// What starts the workflow. Each `{run}` in it becomes the digits of the run.
 #[derive(Clone, Debug)]
@@ -79,8 +79,10 @@ impl Trigger {
     /// Returns what a person calls one event: `order` if `{run}` is the value of `order` or `order_id`.
     #[must_use]
     pub fn event_name(&self) -> String {
-        let named = self.texts().find_map(|text| {
-            let before = text.split("{run}").next().filter(|before| before.len() < text.len())?;
+        let places = self
+            .texts()
+            .flat_map(|text| text.match_indices("{run}").map(|(at, _)| &text[..at]));
+        let mut named = places.filter_map(|before| {
             let mut words = before
                 .split(|c: char| !c.is_ascii_alphabetic())
                 .filter(|word| !word.is_empty());
@@ -109,7 +111,7 @@ impl Trigger {
             "request",
         ];
         named
-            .filter(|name| KNOWN.contains(&name.as_str()))
+            .find(|name| KNOWN.contains(&name.as_str()))
             .unwrap_or_else(|| "event".to_owned())
     }
 
@@ -269,6 +271,24 @@ impl Trigger {
                 TriggerEnd::new(kind, end.text)
             }
         }
+    }
+}
+
+/// Starts an execution in the run that a workflow has begun. A failure of n8n itself is none of the workflow's.
+pub(super) async fn start_execution(workflow: &Workflow, start: Start) -> TriggerEnd {
+    match workflow.start(start).await {
+        Ok((end, status)) => {
+            let kind = if end.is_success {
+                EndKind::Success
+            } else {
+                EndKind::Error
+            };
+            TriggerEnd {
+                status,
+                ..TriggerEnd::new(kind, end.text)
+            }
+        }
+        Err(error) => TriggerEnd::new(EndKind::NotStarted, error.to_string()),
     }
 }
 

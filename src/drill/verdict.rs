@@ -9,7 +9,7 @@ use super::doubt::{self, Doubt};
 use super::recalculation::recalculated_call;
 use super::request::Request;
 use super::run::{Run, TryReason};
-use super::scenario::ScenarioName;
+use super::scenario::{Redelivery, ScenarioName};
 use super::state::{self, Effect};
 use super::unmodelled::OpenCalls;
 use crate::ledger::Outcome;
@@ -87,6 +87,7 @@ impl Judgement {
 
 /// Compares the end state of a run with the baseline's.
 pub(super) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judgement {
+    let run = &*baseline.without_recurring(run);
     let failed_call = name.faulted_call().filter(|_| !run.failed.is_empty());
     let effects = state::effects(&run.requests, &run.id, &baseline.assumptions);
     let comparison = compare(baseline, run, effects, failed_call);
@@ -136,10 +137,29 @@ pub(super) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judge
         .or_else(|| doubt::unknown_extra(baseline, &judgement.extras, failed_call, is_silent))
         .or_else(|| recalculated_call(baseline, run).map(Doubt::Recalculated));
     judgement.weigh_unmodelled(baseline, run);
+    judgement.weigh_replaced(baseline, name, run);
     judgement
 }
 
 impl Judgement {
+    /// Turns into a doubt each duplicate that a second run made behind a guard which the drill has replaced.
+    fn weigh_replaced(&mut self, baseline: &Baseline, name: ScenarioName, run: &Run) {
+        let guard = |duplicate: &Duplicate| {
+            let [first, repeat] = [&duplicate.first, &duplicate.repeat].map(|effect| run.try_number(effect.request.id));
+            let is_second_run = first != repeat || name.scenario.redelivery == Redelivery::Concurrent;
+            let own = duplicate
+                .call
+                .map_or(&baseline.calls[..], |call| &baseline.calls[call..=call]);
+            own.iter()
+                .find_map(|call| call.replaced_guard.as_ref())
+                .filter(|_| is_second_run)
+        };
+        if let Some(change) = self.duplicates.iter().find_map(guard) {
+            self.doubt = Some(Doubt::Replaced(format!("{change}.")));
+            self.duplicates.retain(|duplicate| guard(duplicate).is_none());
+        }
+    }
+
     /// Turns into a doubt each duplicate that a real service's response might have prevented, and a clean result that it might have spoiled.
     pub(super) fn weigh_unmodelled(&mut self, baseline: &Baseline, run: &Run) {
         let open = OpenCalls::of(run, &baseline.assumptions);

@@ -74,6 +74,13 @@ impl Firewall {
         }
     }
 
+    /// Forgets the blocked calls so far, so that they do not count for the next workflow.
+    pub(crate) fn forget_blocked(&self) {
+        self.printed.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        // If that fails, they make further drills inconclusive, and none safe.
+        let _ = std::fs::write(&self.log, "");
+    }
+
     /// Returns the blocked calls that are known, each with how often it was seen.
     pub(crate) fn blocked(&self) -> BTreeMap<BlockedCall, usize> {
         let mut all = BTreeMap::<BlockedCall, usize>::new();

@@ -1,5 +1,7 @@
 //! The calls of n8n's own page to its server.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use http::{Method, Request, header};
 use http_body_util::{BodyExt as _, Full};
@@ -11,6 +13,10 @@ use super::N8nError;
 
 /// n8n binds a login to this header.
 const BROWSER: &str = "ackdrop";
+/// How long n8n may take for a call of its API.
+const LIMIT: Duration = Duration::from_secs(120);
+/// The most characters of n8n's reason that an error repeats.
+const MAX_REASON: usize = 2_000;
 
 /// A logged-in client of one n8n.
 #[derive(Clone, Debug)]
@@ -23,7 +29,10 @@ pub(super) struct Api {
 impl Api {
     pub(super) fn new(url: String) -> Self {
         Self {
-            client: Client::builder(TokioExecutor::new()).build_http(),
+            // n8n closes an idle connection after six seconds, and a request sent at that moment would fail.
+            client: Client::builder(TokioExecutor::new())
+                .pool_max_idle_per_host(0)
+                .build_http(),
             url,
             cookie: String::new(),
         }
@@ -47,15 +56,54 @@ impl Api {
 
     /// Calls n8n and returns the field `data` of its answer, or all of it if there is none.
     pub(super) async fn call(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, N8nError> {
-        let (status, answer, _) = self.send(method, path, body).await?;
-        let mut value: Value = serde_json::from_slice(&answer).unwrap_or_default();
-        if status != 200 {
-            return Err(refused(path, status, &answer));
-        }
+        let mut value: Value = serde_json::from_slice(&self.bytes(method, path, body).await?).unwrap_or_default();
         Ok(match value.get_mut("data") {
             Some(data) => data.take(),
             None => value,
         })
+    }
+
+    /// Calls n8n and returns the body of a successful response.
+    pub(super) async fn bytes(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Bytes, N8nError> {
+        let late = |_| N8nError::N8n(format!("n8n did not respond to {path} within {} s", LIMIT.as_secs()));
+        let sent = tokio::time::timeout(LIMIT, self.send(method, path, body)).await;
+        match sent.map_err(late)?? {
+            (200 | 201, response, _) => Ok(response),
+            (status, response, _) => Err(refused(path, status, &response)),
+        }
+    }
+
+    /// Returns the object at a path, if there is one.
+    pub(super) async fn find(&self, path: &str) -> Result<Option<Value>, N8nError> {
+        match self.call(Method::GET, path, None).await {
+            Err(error) if error.to_string().contains(" with 404: ") => Ok(None),
+            found => Ok(Some(found?).filter(|found| !found["id"].is_null())),
+        }
+    }
+
+    /// Calls a path and returns its status, whatever that is and however long it takes.
+    pub(super) async fn status(&self, method: Method, path: &str, body: Option<&Value>) -> Result<u16, N8nError> {
+        Ok(self.send(method, path, body).await?.0)
+    }
+
+    /// Opens a link that resumes an execution, and submits its form if it shows one. Returns whether n8n accepted that.
+    pub(super) async fn follow(&self, link: &str) -> Result<bool, N8nError> {
+        let (status, page, _) = self.send(Method::GET, link, None).await?;
+        if status != 200 || !String::from_utf8_lossy(&page).contains("<form") {
+            return Ok(status == 200);
+        }
+        let form = "--x\r\nContent-Disposition: form-data; name=\"field-0\"\r\n\r\nYes\r\n--x--\r\n";
+        Ok(self
+            .request(Method::POST, link, "multipart/form-data; boundary=x", form.to_owned())
+            .await?
+            .0
+            == 200)
+    }
+
+    /// Returns whether a production webhook takes POST requests at a path.
+    pub(super) async fn listens(&self, path: &str) -> bool {
+        let response = self.send(Method::GET, &format!("/webhook/{path}"), None).await;
+        response.is_ok_and(|(_, body, _)| String::from_utf8_lossy(&body).contains("for GET"))
     }
 
     async fn send(
@@ -64,16 +112,37 @@ impl Api {
         path: &str,
         body: Option<&Value>,
     ) -> Result<(u16, Bytes, Option<String>), N8nError> {
+        self.request(
+            method,
+            path,
+            "application/json",
+            body.map(Value::to_string).unwrap_or_default(),
+        )
+        .await
+    }
+
+    async fn request(
+        &self,
+        method: Method,
+        path: &str,
+        kind: &str,
+        body: String,
+    ) -> Result<(u16, Bytes, Option<String>), N8nError> {
         let failed = |error: &dyn std::error::Error| {
             N8nError::N8n(format!("n8n does not answer: {}", crate::client::root_cause(error)))
         };
         let request = Request::builder()
             .method(method)
             .uri(format!("{}{path}", self.url))
-            .header(header::CONTENT_TYPE, "application/json")
+            .header(header::CONTENT_TYPE, kind)
+            // n8n ignores an approval from what looks like a link preview.
+            .header(
+                header::USER_AGENT,
+                "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0",
+            )
             .header(header::COOKIE, &self.cookie)
             .header("browser-id", BROWSER)
-            .body(Full::from(body.map(Value::to_string).unwrap_or_default()))
+            .body(Full::from(body))
             .map_err(|error| failed(&error))?;
         let response = self.client.request(request).await.map_err(|error| failed(&error))?;
         let cookie = response
@@ -94,6 +163,6 @@ fn refused(path: &str, status: u16, body: &[u8]) -> N8nError {
         .map_or_else(|| String::from_utf8_lossy(body).into_owned(), str::to_owned);
     N8nError::N8n(format!(
         "n8n refused {path} with {status}: {}",
-        why.chars().take(500).collect::<String>()
+        why.chars().take(MAX_REASON).collect::<String>()
     ))
 }

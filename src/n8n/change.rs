@@ -8,6 +8,8 @@ pub struct Change {
     /// The name of the node.
     pub node: String,
     pub(super) kind: ChangeKind,
+    /// Whether the node may keep a second run from repeating a write.
+    pub(super) is_guard: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,8 +30,12 @@ pub(super) enum ChangeKind {
     Started,
     /// An agent calls the tools that it offered.
     CallsTools,
-    /// It adds the row that it would update.
-    Adds,
+    /// It calls its own workflow, because the one that it names was not given.
+    CallsItself,
+    /// The error workflow with this id was not given. The change's node is the workflow.
+    WithoutErrorWorkflow(String),
+    /// It gets its approval at once.
+    Approved,
     /// Its own proxy was removed.
     WithoutProxy,
     /// A memory for chats that needs a server was replaced by n8n's own.
@@ -41,33 +47,46 @@ impl Change {
         Self {
             node: node.to_owned(),
             kind,
+            is_guard: false,
         }
     }
 
     /// Returns whether the changed node may have been what keeps the workflow from doing something twice.
     #[must_use]
     pub fn may_be_guard(&self) -> bool {
-        self.kind == ChangeKind::Forced
+        self.is_guard
     }
 }
 
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "\"{}\" ", crate::terminal::printable(&self.node))?;
+        let guard = if self.is_guard {
+            ". It may be the guard against doing things twice"
+        } else {
+            ""
+        };
         match &self.kind {
-            ChangeKind::Sampled(why) => write!(f, "was given a sample item, because {why}"),
-            ChangeKind::Forced => f.write_str(
-                "led away from the writes, or round in a circle, and was forced to go on. It may be the guard against doing things twice",
-            ),
+            ChangeKind::Sampled(why) => write!(f, "was given a sample item, because {}", why.trim_end_matches('.')),
+            ChangeKind::Forced => {
+                f.write_str("led away from the writes, or round in a circle, and was forced to go on")
+            }
             ChangeKind::Filled(fields) => write!(f, "had nothing usable in {}, which was filled", fields.join(", ")),
             ChangeKind::GoesOn(error) => write!(f, "goes on after an error, because it always ends with one: {error}"),
-            ChangeKind::LeftOut(why) => write!(f, "was left out, because {why}"),
-            ChangeKind::Shortened => f.write_str("waits for 0.1 s only"),
+            ChangeKind::LeftOut(why) => write!(f, "was left out, because {}", why.trim_end_matches('.')),
+            ChangeKind::Shortened => f.write_str("waits for 10 ms only"),
             ChangeKind::Started => f.write_str("is started by hand, because the file has no trigger"),
             ChangeKind::CallsTools => f.write_str("waits for others to call its tools, so an agent calls them"),
-            ChangeKind::Adds => f.write_str("adds the row that it would update, because the sheet has no such row"),
+            ChangeKind::CallsItself => {
+                f.write_str("calls its own workflow, because the one that it names was not given")
+            }
+            ChangeKind::WithoutErrorWorkflow(id) => {
+                write!(f, "ran without its error workflow {id}, which was not given")
+            }
+            ChangeKind::Approved => f.write_str("gets a person's response at once"),
             ChangeKind::WithoutProxy => f.write_str("does not use its own proxy, which leads to the real service"),
             ChangeKind::Remembers => f.write_str("remembers in n8n, and not in its database"),
-        }
+        }?;
+        f.write_str(guard)
     }
 }

@@ -2,13 +2,69 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
+use http::Method;
+use serde_json::{Map, Value, json};
+
+use super::N8nError;
+use super::flow::Flow;
+use super::node_type::NodeTypes;
+use super::process::N8n;
 
 /// The mail server and the other services of the suite, by the names of its variables.
 type Variables = BTreeMap<String, String>;
 
+/// Gives each node the credentials that it needs: the owner's for a server, and dummies for all else.
+pub(super) async fn assign(n8n: &N8n, flow: &mut Flow, types: &NodeTypes, own: &[Value]) -> Result<(), N8nError> {
+    let all = &n8n.catalog.credentials;
+    let mut made = n8n.credentials.lock().await;
+    for node in &mut flow.nodes {
+        let mut used = Map::new();
+        for kind in types
+            .credentials(node)
+            .into_iter()
+            .filter(|kind| !description(all, kind).is_null())
+        {
+            let named = &node["credentials"][&kind];
+            let given = own
+                .iter()
+                .filter(|own| own["type"] == *kind && needs_server(all, &kind));
+            let rank = |own: &&Value| ["id", "name"].map(|field| named[field].is_null() || own[field] != named[field]);
+            let given = given.min_by_key(rank).map(|own| own["data"].clone());
+            let key = json!([kind, given]).to_string();
+            if !made.contains_key(&key) {
+                let data = given.unwrap_or_else(|| made_up(all, &kind, &n8n.variables, &|| rsa_key(n8n)));
+                let credential = json!({"name": kind, "type": kind, "data": data});
+                let created = n8n
+                    .api
+                    .call(Method::POST, "/rest/credentials", Some(&credential))
+                    .await?;
+                made.insert(key.clone(), json!({"id": created["id"], "name": kind}));
+            }
+            used.insert(kind, made[&key].clone());
+        }
+        node["credentials"] = Value::Object(used);
+    }
+    Ok(())
+}
+
+fn rsa_key(n8n: &N8n) -> String {
+    let script = "console.log(require('crypto').generateKeyPairSync('rsa', {modulusLength: 2048}).privateKey.export({type: 'pkcs8', format: 'pem'}))";
+    let node = Some(n8n.program.folder.join("node")).filter(|node| node.exists());
+    let output = std::process::Command::new(node.unwrap_or_else(|| "node".into()))
+        .args(["-e", script])
+        .output();
+    output
+        .map(|output| String::from_utf8_lossy(&output.stdout).into_owned())
+        .unwrap_or_default()
+}
+
+/// Returns whether such a credential is for a server that has no mock.
+pub(super) fn needs_server(all: &[Value], name: &str) -> bool {
+    name != "smtp" && is_direct(all, name)
+}
+
 /// Makes up the data of a credential from n8n's description of its kind.
-pub(super) fn made_up(all: &[Value], name: &str, variables: &Variables, rsa_key: &dyn Fn() -> String) -> Value {
+fn made_up(all: &[Value], name: &str, variables: &Variables, rsa_key: &dyn Fn() -> String) -> Value {
     let mut data = json!({"allowedHttpRequestDomains": "all"});
     let is_oauth = fill(&mut data, all, name);
     if is_oauth {
@@ -56,7 +112,7 @@ pub(super) fn made_up(all: &[Value], name: &str, variables: &Variables, rsa_key:
 }
 
 /// Returns whether a service with such a credential is called without a proxy: a database, or a mail server.
-pub(super) fn is_direct(all: &[Value], name: &str) -> bool {
+fn is_direct(all: &[Value], name: &str) -> bool {
     let properties = description(all, name)["properties"].as_array().into_iter().flatten();
     let names: Vec<&str> = properties.filter_map(|property| property["name"].as_str()).collect();
     // Home Assistant has a port too, and speaks HTTP.

@@ -5,15 +5,43 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::flow::{Flow, short_kind};
-use super::fork::{is_fork, output_towards, wanted};
+use super::fork::{ABSENT, is_fork, output_towards, wanted};
 use super::reading::{Hint, Step, put, readings};
+
+/// What stands for `{run}` where JSON needs a number.
+pub(super) const RUN_NUMBER: &str = "730194726";
+/// The address in sample items. It is new in each run, because a guard may know a customer by it.
+const ADDRESS: &str = "ann.{run}@example.com";
+/// The words by which the name of a field says that it identifies something.
+const ID_WORDS: [&str; 9] = [
+    "id",
+    "key",
+    "number",
+    "order",
+    "invoice",
+    "reference",
+    "ref",
+    "uuid",
+    "slug",
+];
+
+/// Returns a value with the digits of a run in it.
+pub(super) fn with_run(value: &Value, digits: &str) -> Value {
+    let text = value.to_string().replace(RUN_NUMBER, "{run}").replace("{run}", digits);
+    serde_json::from_str(&text).unwrap_or_default()
+}
 
 /// Makes the item that a node gives to those behind it: everything that they read of it, with `{run}` where a value names something.
 ///
 /// `aims` tells the nodes that should be reached: values that forks compare are chosen so that they lead there.
 pub(super) fn item(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> Value {
+    let pinned = flow.pinned(name).next().map_or(Value::Null, with_fresh_ids);
+    complete(flow, name, compared(flow, name, aims), pinned)
+}
+
+/// Returns the fields that forks want in a node's item.
+pub(super) fn compared(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> Value {
     let mut item = json!({});
-    // What forks want comes first, because the first value stays.
     for (fork, node) in flow.by_name().into_iter().filter(|(_, node)| is_fork(node)) {
         let Some(output) = output_towards(flow, fork, aims) else {
             continue;
@@ -26,8 +54,20 @@ pub(super) fn item(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> Valu
             }
         }
     }
-    let base = flow.node(name).map_or(Value::Null, usual);
-    merge(&mut item, base);
+    item
+}
+
+/// Adds to an item the fields of a sample, and then all that is read of a node. The first value of a field stays.
+pub(super) fn complete(flow: &Flow, name: &str, mut item: Value, sample: Value) -> Value {
+    merge(&mut item, sample);
+    merge(&mut item, flow.node(name).map_or(Value::Null, usual));
+    for (_, read) in flow
+        .passed_on
+        .iter()
+        .filter(|(caller, _)| comes_from(flow, caller, None, name))
+    {
+        merge(&mut item, read.clone());
+    }
     let all = flow.by_name().into_iter();
     let all = all.flat_map(|(reader, node)| {
         readings(&node["parameters"])
@@ -42,7 +82,52 @@ pub(super) fn item(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> Valu
     for (_, reading) in all {
         put(&mut item, &reading.path, value(&reading.path, reading.hint));
     }
+    remove_absent(&mut item);
     item
+}
+
+fn remove_absent(item: &mut Value) {
+    if let Some(fields) = item.as_object_mut() {
+        fields.retain(|_, value| value != ABSENT);
+        fields.values_mut().for_each(remove_absent);
+    }
+}
+
+/// Returns a pinned item whose ids are new in each run.
+pub(super) fn with_fresh_ids(item: &Value) -> Value {
+    let field = |(name, value): (&String, &Value)| {
+        let words = words(name);
+        let is_id = words
+            .last()
+            .is_some_and(|word| ID_WORDS.contains(&word.as_str()) || word == "ts" || word == "sid")
+            && !words
+                .iter()
+                .any(|word| ["row", "phone", "api"].contains(&word.as_str()));
+        let value = match value {
+            Value::String(text) if is_id && !text.is_empty() => json!(fresh(text)),
+            Value::Number(number) if is_id && !number.is_f64() => run_number(),
+            other => with_fresh_ids(other),
+        };
+        (name.clone(), value)
+    };
+    match item {
+        Value::Object(fields) => fields.iter().map(field).collect(),
+        Value::Array(items) => items.iter().map(with_fresh_ids).collect(),
+        other => other.clone(),
+    }
+}
+
+/// Puts the run into an id, and keeps its form: a UUID stays one, and a prefix stays in front.
+fn fresh(id: &str) -> String {
+    let is_uuid = id.len() == 36 && id.is_ascii() && id.matches('-').count() == 4;
+    match is_uuid {
+        true => format!("{}{{run}}", &id[..36 - RUN_NUMBER.len()]),
+        false => format!("{}{{run}}", id.trim_end_matches(|c: char| c.is_ascii_digit())),
+    }
+}
+
+fn run_number() -> Value {
+    RUN_NUMBER.parse().unwrap_or_default()
 }
 
 /// Returns whether what `reader` reads is the item of `name`, perhaps passed on by nodes that change nothing.
@@ -71,19 +156,24 @@ fn comes_from_before(flow: &Flow, reader: &str, name: &str, depth: usize) -> boo
 }
 
 /// Returns whether a node gives on its items as they are.
-fn passes(flow: &Flow, name: &str) -> bool {
+pub(super) fn passes(flow: &Flow, name: &str) -> bool {
     let Some(node) = flow.node(name) else { return false };
     let parameters = &node["parameters"];
     match short_kind(node) {
         "if" | "switch" | "filter" | "merge" | "wait" | "noOp" | "limit" | "splitInBatches" | "sort"
-        | "removeDuplicates" => true,
+        | "removeDuplicates" | "respondToWebhook" | "textClassifier" | "executionData" => true,
+        "dataTable" => matches!(parameters["operation"].as_str(), Some("rowExists" | "rowNotExists")),
+        // A script that filters its items, or notes what it has seen.
+        "code" => parameters["jsCode"]
+            .as_str()
+            .is_some_and(|code| !code.contains("json:") && !code.contains("return {")),
         "set" => parameters["includeOtherFields"] == true || parameters["keepOnlySet"] == false,
         _ => node["disabled"] == true,
     }
 }
 
 /// Adds the fields that are not there yet.
-fn merge(item: &mut Value, more: Value) {
+pub(super) fn merge(item: &mut Value, more: Value) {
     match (item, more) {
         (Value::Object(item), Value::Object(more)) => {
             for (name, value) in more {
@@ -109,9 +199,9 @@ fn usual(node: &Value) -> Value {
     };
     match short_kind(node) {
         "telegramTrigger" => json!({
-            "update_id": 1,
+            "update_id": run_number(),
             "message": {
-                "message_id": 1,
+                "message_id": run_number(),
                 "from": {"id": 17, "is_bot": false, "first_name": "Ann", "username": "ann"},
                 "chat": {"id": 17, "first_name": "Ann", "type": "private"},
                 "date": OffsetDateTime::now_utc().unix_timestamp(),
@@ -128,6 +218,17 @@ fn usual(node: &Value) -> Value {
         "chatTrigger" | "manualChatTrigger" => {
             json!({"sessionId": "{run}", "action": "sendMessage", "chatInput": "Order {run}"})
         }
+        "stripeTrigger" => {
+            json!({"id": "evt_{run}", "type": parameters["events"][0], "data": {"object": {"id": "obj_{run}"}}})
+        }
+        "googleDriveTrigger" => json!({"id": "{run}", "name": "Order {run}.txt", "mimeType": "text/plain"}),
+        "googleSheetsTrigger" => json!({"row_number": 2}),
+        "notionTrigger" => json!({"id": "00000000-0000-4000-8000-000{run}"}),
+        "airtableTrigger" => json!({"id": "rec00000{run}", "fields": {}}),
+        "googleCalendarTrigger" | "microsoftOutlookTrigger" => json!({"id": "{run}"}),
+        "slackTrigger" => {
+            json!({"type": "message", "channel": "C0123456789", "user": "U17", "ts": "1{run}.000100", "text": "Order {run}"})
+        }
         "webhook" => json!({"headers": {}, "params": {}, "query": {}, "body": {}}),
         "formTrigger" | "form" => labels(&parameters["formFields"]["values"], "fieldLabel"),
         "executeWorkflowTrigger" => labels(&parameters["workflowInputs"]["values"], "name"),
@@ -141,7 +242,7 @@ pub(super) fn value(path: &[Step], hint: Hint) -> Value {
         Hint::Texts => return json!(["Text {run}"]),
         Hint::Objects => return json!([{"id": "{run}", "name": "Ann", "text": "Text {run}"}]),
         Hint::Number => return json!(17),
-        Hint::Address => return json!("ann@example.com"),
+        Hint::Address => return json!(ADDRESS),
         Hint::Text | Hint::None => {}
     }
     let name = path.iter().rev().find_map(|step| match step {
@@ -152,7 +253,7 @@ pub(super) fn value(path: &[Step], hint: Hint) -> Value {
     let is = |known: &[&str]| words.iter().any(|word| known.contains(&word.as_str()));
     let is_text = hint == Hint::Text;
     match () {
-        () if is(&["email", "mail", "recipient", "to", "from"]) => json!("ann@example.com"),
+        () if is(&["email", "mail", "recipient", "to", "from"]) => json!(ADDRESS),
         () if is(&[
             "url", "link", "href", "website", "image", "photo", "picture", "file", "domain", "endpoint", "webhook",
             "api",
@@ -161,20 +262,7 @@ pub(super) fn value(path: &[Step], hint: Hint) -> Value {
             json!("https://files.example.com/{run}")
         }
         () if is(&["row"]) => json!(2),
-        () if is(&[
-            "id",
-            "key",
-            "number",
-            "order",
-            "invoice",
-            "reference",
-            "ref",
-            "uuid",
-            "slug",
-        ]) =>
-        {
-            json!("{run}")
-        }
+        () if is(&ID_WORDS) => json!("{run}"),
         () if is(&[
             "date",
             "time",
@@ -228,7 +316,7 @@ mod tests {
     use serde_json::json;
 
     use super::super::flow::Flow;
-    use super::{item, words};
+    use super::{item, with_run, words};
 
     #[test]
     fn an_event_has_what_later_nodes_read_and_forks_want() {
@@ -252,10 +340,24 @@ mod tests {
         let flow = Flow::new("", &file);
         let event = item(&flow, "Shop", &|name| name == "Mail");
         let body = json!({
-            "total": 101.0, "kind": "order", "customer": {"email": "ann@example.com"},
+            "total": 101.0, "kind": "order", "customer": {"email": "ann.{run}@example.com"},
             "lines": [{"id": "{run}", "name": "Ann", "text": "Text {run}"}],
         });
         assert_eq!(event, json!({"body": body, "headers": {}, "params": {}, "query": {}}));
+    }
+
+    #[test]
+    fn pinned_data_gives_the_values_and_each_run_new_ids() {
+        let body = json!({"orderId": "A-17", "id": 5, "uuid": "0f8fad5b-d9cb-469f-a165-70867728950e", "plan": "gold", "phone_number": "+1"});
+        let file = json!({
+            "nodes": [{"name": "Shop", "type": "n8n-nodes-base.webhook"}],
+            "pinData": {"Shop": [{"json": {"body": body}}]},
+        });
+        let event = with_run(&item(&Flow::new("", &file), "Shop", &|_| true), "308000001");
+        let fresh = json!({
+            "orderId": "A-308000001", "id": 308_000_001, "uuid": "0f8fad5b-d9cb-469f-a165-708308000001", "plan": "gold", "phone_number": "+1",
+        });
+        assert_eq!(event["body"], fresh);
     }
 
     #[test]

@@ -1,9 +1,16 @@
 //! What n8n tells about an execution.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use time::{Duration, OffsetDateTime};
+
+use super::flow::{Flow, name, short_kind};
+
+/// How the names of the nodes begin that a drill adds to a copy.
+pub(super) const ADDED: &str = "ackdrop: ";
+/// How deep the items of those nodes are read.
+const MAX_DEPTH: u8 = 4;
 
 /// One run of one node.
 #[derive(Clone, Debug)]
@@ -14,8 +21,14 @@ pub(super) struct NodeRun {
 }
 
 /// An execution that has ended.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Execution {
+    /// The position of its workflow among those of the copy.
+    pub(super) member: usize,
+    /// The nodes that gave an item with any field.
+    pub(super) productive: BTreeSet<String>,
+    /// The items of the added nodes, by the rest of their names.
+    pub(super) added: BTreeMap<String, Vec<Value>>,
     pub(super) status: String,
     pub(super) runs: Vec<NodeRun>,
     /// How many items each node gave, by output, the last time that it ran.
@@ -43,6 +56,17 @@ impl Flat {
     fn resolve<'f>(&'f self, value: &'f Value) -> &'f Value {
         let position = value.as_str().and_then(|text| text.parse::<usize>().ok());
         position.map_or(value, |position| self.0.get(position).unwrap_or(&Value::Null))
+    }
+
+    /// Returns a value with its parts in their places.
+    fn whole(&self, value: &Value, depth: u8) -> Value {
+        let part = |part| self.whole(self.resolve(part), depth - 1);
+        match value {
+            _ if depth == 0 => Value::Null,
+            Value::Object(fields) => fields.iter().map(|(name, value)| (name.clone(), part(value))).collect(),
+            Value::Array(items) => items.iter().map(part).collect(),
+            other => other.clone(),
+        }
     }
 
     fn items<'f>(&'f self, list: &'f Value) -> impl Iterator<Item = &'f Value> {
@@ -85,6 +109,16 @@ impl Execution {
     }
 
     fn add(&mut self, flat: &Flat, node: &str, run: &Value) {
+        let outputs = flat.get(flat.get(run, "data"), "main");
+        let first = flat.items(outputs).take(1).flat_map(|items| flat.items(items));
+        let mut first = first.map(|item| flat.get(item, "json"));
+        if let Some(name) = node.strip_prefix(ADDED) {
+            let items = self.added.entry(name.to_owned()).or_default();
+            return items.extend(first.map(|item| flat.whole(item, MAX_DEPTH)));
+        }
+        if first.any(|item| item.as_object().is_some_and(|fields| !fields.is_empty())) {
+            self.productive.insert(node.to_owned());
+        }
         let number = |name: &str| run[name].as_f64().unwrap_or_default();
         let at = |ms: f64| OffsetDateTime::UNIX_EPOCH + Duration::seconds_f64(ms / 1000.0);
         let start = number("startTime");
@@ -94,13 +128,22 @@ impl Execution {
             // Both are whole milliseconds.
             to: at(start + number("executionTime") + 1.0),
         });
-        let outputs = flat.get(flat.get(run, "data"), "main");
         let counts = flat.items(outputs).map(|items| items.as_array().map_or(0, Vec::len));
         self.items.insert(node.to_owned(), counts.collect());
         let error = flat.get(run, "error");
         if error.is_object() {
             self.errors.insert(node.to_owned(), message(flat, error));
         }
+    }
+
+    pub(super) fn ran(&self, node: &str) -> bool {
+        self.items.contains_key(node)
+    }
+
+    pub(super) fn ran_error_trigger(&self, flow: &Flow) -> bool {
+        flow.nodes
+            .iter()
+            .any(|node| short_kind(node) == "errorTrigger" && self.ran(name(node)))
     }
 
     /// Returns the error that ended the execution, with its node.
@@ -111,7 +154,10 @@ impl Execution {
                 "\"{node}\" failed: {}",
                 self.errors.get(node).map_or("", String::as_str)
             ),
-            None => self.status.clone(),
+            None => match &self.waiting {
+                Some(node) => format!("\"{node}\" still waits"),
+                None => self.status.clone(),
+            },
         }
     }
 }

@@ -10,38 +10,63 @@ use crate::terminal::printable;
 /// The most workflows that an error names.
 const MAX_NAMED: usize = 20;
 
-/// Reads a workflow. Of several, `chosen` is the name or the id of one.
-pub(super) fn read(text: &str, chosen: Option<&str>) -> Result<Flow, String> {
+/// Why a file has no workflow.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Unreadable {
+    /// It is JSON about something else, as a folder may have beside its workflows.
+    Other(String),
+    Broken(String),
+}
+
+/// One workflow of a file. If it cannot be used, it has its name and id only.
+pub(super) type Entry = (Flow, Option<String>);
+
+/// Reads all workflows of a file, each with the reason why it cannot be used.
+pub(super) fn read_all(text: &str) -> Result<Vec<Entry>, Unreadable> {
     if text.trim().is_empty() {
-        return Err("it is empty".to_owned());
+        return Err(Unreadable::Broken("it is empty".to_owned()));
     }
-    let file: Value = serde_json::from_str(text).map_err(|error| format!("no JSON: {error}"))?;
+    let file: Value = serde_json::from_str(text).map_err(|error| Unreadable::Broken(format!("no JSON: {error}")))?;
     let mut all = Vec::new();
     find(&file, &Value::Null, &mut all);
-    let is_chosen = |found: &&Found<'_>| chosen.is_none_or(|chosen| found.name == chosen || found.id == chosen);
-    let names = || {
-        let names = all.iter().take(MAX_NAMED).map(|found| match found.id.as_str() {
-            "" => format!("\n  {}", printable(found.name)),
-            id => format!("\n  {} (id {})", printable(found.name), printable(id)),
-        });
-        let more = (all.len() > MAX_NAMED).then(|| format!("\n  and {} more", all.len() - MAX_NAMED));
-        names.chain(more).collect::<String>()
-    };
-    match all.iter().filter(is_chosen).collect::<Vec<_>>()[..] {
-        _ if all.is_empty() => Err(no_workflow(&file)),
-        [found] => check(found.workflow).map(|()| Flow::new(found.name, found.workflow)),
-        [] => Err(format!(
-            "no workflow in it has the name or id `{}`. It has:{}",
-            chosen.unwrap_or_default(),
-            names()
-        )),
-        ref several => Err(format!(
-            "it has {} workflows; choose one with --workflow {}:{}",
-            several.len(),
-            if chosen.is_some() { "ID" } else { "NAME" },
-            names()
-        )),
+    if all.is_empty() {
+        let was_meant = file.get("nodes").or(file.get("connections")).is_some();
+        return Err(if was_meant {
+            Unreadable::Broken
+        } else {
+            Unreadable::Other
+        }(no_workflow(&file)));
     }
+    let entry = |found: Found<'_>| {
+        let defect = check(found.workflow).err();
+        let flow = Flow::new(found.name, if defect.is_some() { &Value::Null } else { found.workflow });
+        (Flow { id: found.id, ..flow }, defect)
+    };
+    Ok(all.into_iter().map(entry).collect())
+}
+
+/// Reads a file's only workflow.
+pub(super) fn read(text: &str) -> Result<Flow, String> {
+    let mut all = read_all(text).map_err(|(Unreadable::Other(why) | Unreadable::Broken(why))| why)?;
+    if all.len() > 1 {
+        return Err(format!(
+            "it has {} workflows:{}",
+            all.len(),
+            listed(all.iter().map(|(flow, _)| flow))
+        ));
+    }
+    let (flow, defect) = all.remove(0);
+    defect.map_or(Ok(flow), Err)
+}
+
+/// Lists workflows for an error, one on each line.
+pub(super) fn listed<'f>(all: impl ExactSizeIterator<Item = &'f Flow>) -> String {
+    let more = (all.len() > MAX_NAMED).then(|| format!("\n  and {} more", all.len() - MAX_NAMED));
+    let names = all.take(MAX_NAMED).map(|flow| match flow.id.as_str() {
+        "" => format!("\n  {}", printable(&flow.name)),
+        id => format!("\n  {} (id {})", printable(&flow.name), printable(id)),
+    });
+    names.chain(more).collect()
 }
 
 struct Found<'f> {
@@ -129,14 +154,14 @@ fn is_map(value: &Value) -> bool {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::read;
+    use super::{Unreadable, read, read_all};
 
     fn workflow(name: &str) -> Value {
         json!({"id": format!("id-{name}"), "name": name, "nodes": [{"name": format!("{name} node"), "type": "n8n-nodes-base.webhook"}]})
     }
 
-    fn first_node(file: &Value, chosen: Option<&str>) -> Result<String, String> {
-        read(&file.to_string(), chosen).map(|flow| flow.names().next().unwrap().to_owned())
+    fn first_node(file: &Value) -> Result<String, String> {
+        read(&file.to_string()).map(|flow| flow.names().next().unwrap().to_owned())
     }
 
     #[test]
@@ -151,31 +176,35 @@ mod tests {
             json!({"workflow": {"nodes": types, "workflow": a}}),
             json!({"workflows": [{"nodes": types, "workflow": a}]}),
         ] {
-            assert_eq!(first_node(&file, None).as_deref(), Ok("a node"), "{file}");
+            assert_eq!(first_node(&file).as_deref(), Ok("a node"), "{file}");
         }
     }
 
     #[test]
-    fn of_several_workflows_one_is_chosen_by_name_or_id() {
-        let file = json!({"data": [workflow("a"), workflow("b\n")]});
-        assert_eq!(first_node(&file, Some("a")).as_deref(), Ok("a node"));
-        assert_eq!(first_node(&file, Some("id-b\n")).as_deref(), Ok("b\n node"));
-        let names = "\n  a (id id-a)\n  b\\n (id id-b\\n)";
-        assert_eq!(
-            first_node(&file, None),
-            Err(format!("it has 2 workflows; choose one with --workflow NAME:{names}"))
-        );
-        assert!(
-            first_node(&file, Some("c"))
-                .unwrap_err()
-                .ends_with(&format!("`c`. It has:{names}"))
-        );
+    fn a_broken_workflow_leaves_the_others_of_its_file() {
+        let file = json!({"data": [workflow("a"), {"name": "b", "nodes": [1]}]});
+        let all = read_all(&file.to_string()).unwrap();
+        let read: Vec<_> = all
+            .iter()
+            .map(|(flow, defect)| (flow.name.as_str(), defect.is_some()))
+            .collect();
+        assert_eq!(read, [("a", false), ("b", true)]);
         let many: Value = (0..22).map(|n| workflow(&n.to_string())).collect();
-        assert!(
-            first_node(&many, None)
-                .unwrap_err()
-                .ends_with("19 (id id-19)\n  and 2 more")
-        );
+        assert!(first_node(&many).unwrap_err().ends_with("19 (id id-19)\n  and 2 more"));
+        assert!(matches!(
+            read_all(r#"{"name": "a package"}"#),
+            Err(Unreadable::Other(_))
+        ));
+        assert!(matches!(read_all(r#"{"nodes": 1}"#), Err(Unreadable::Broken(_))));
+    }
+
+    #[test]
+    fn the_original_stays_whole_beside_its_copy() {
+        let note = json!({"type": "n8n-nodes-base.stickyNote", "parameters": {"content": "Read me"}});
+        let file = json!({"zeta": 1, "nodes": [{"name": "a", "type": "t", "unknown": true}, note], "meta": {"a": 1}});
+        let mut flow = read(&file.to_string()).unwrap();
+        flow.pass("a", 0);
+        assert_eq!((flow.nodes.len(), flow.original.to_string()), (1, file.to_string()));
     }
 
     #[test]
@@ -206,7 +235,7 @@ mod tests {
             (json!([{"type": "postgres", "data": {}}]), "--credentials"),
             (json!([]), "no list `nodes`"),
         ] {
-            let error = first_node(&file, None).unwrap_err();
+            let error = first_node(&file).unwrap_err();
             assert!(error.contains(why), "{file}: {error}");
         }
     }

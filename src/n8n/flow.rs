@@ -1,17 +1,22 @@
 //! The nodes of a workflow and the ways between them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-/// A workflow as n8n exports it.
+/// The working copy of a workflow.
 #[derive(Clone, Debug)]
 pub(super) struct Flow {
     pub(super) name: String,
+    /// Its id in the owner's n8n, by which other workflows name it. Empty if the file has none.
+    pub(super) id: String,
     pub(super) nodes: Vec<Value>,
     pub(super) connections: Value,
-    /// The settings that matter for a run. Others name things of the instance that the file comes from.
-    pub(super) settings: Value,
+    /// The workflow as the file has it, with all fields. Nothing changes it.
+    pub(super) original: Arc<Value>,
+    /// For each node that passes its items on to a sub-workflow, an item with what that one reads.
+    pub(super) passed_on: BTreeMap<String, Value>,
 }
 
 impl Flow {
@@ -42,14 +47,20 @@ impl Flow {
         }
         Self {
             name: name.to_owned(),
+            id: String::new(),
             nodes,
             connections,
-            settings: json!({
-                "executionOrder": file["settings"]["executionOrder"].as_str().unwrap_or("v1"),
-                // Else nobody learns where a run was when it was stopped.
-                "saveExecutionProgress": true,
-            }),
+            original: Arc::new(file.clone()),
+            passed_on: BTreeMap::new(),
         }
+    }
+
+    /// Returns the items that the owner has pinned to a node.
+    pub(super) fn pinned(&self, name: &str) -> impl Iterator<Item = &Value> {
+        let items = self.original["pinData"][name].as_array().into_iter().flatten();
+        items
+            .map(|item| item.get("json").unwrap_or(item))
+            .filter(|item| item.is_object())
     }
 
     pub(super) fn node(&self, name: &str) -> Option<&Value> {
@@ -96,6 +107,37 @@ impl Flow {
         found
     }
 
+    /// Returns a node and all that can run because of it while no node fails.
+    pub(super) fn without_errors_from<'f>(&'f self, name: &'f str) -> BTreeSet<&'f str> {
+        let mut found = BTreeSet::new();
+        let mut next = vec![name];
+        while let Some(name) = next.pop() {
+            if found.insert(name) {
+                let error = self.error_output(name).unwrap_or(usize::MAX);
+                next.extend(self.outputs(name).into_iter().take(error).flatten());
+                next.extend(self.helpers(name));
+            }
+        }
+        found
+    }
+
+    /// Returns the number of the output that gets a node's errors.
+    pub(super) fn error_output(&self, name: &str) -> Option<usize> {
+        let node = self
+            .node(name)
+            .filter(|node| node["onError"] == "continueErrorOutput")?;
+        Some(match short_kind(node) {
+            "if" => 2,
+            "switch" | "textClassifier" | "sentimentAnalysis" => self.outputs(name).len().max(2) - 1,
+            _ => 1,
+        })
+    }
+
+    /// Returns whether a node can run after another, or for it.
+    pub(super) fn leads(&self, from: &str, to: &str) -> bool {
+        from != to && self.from(from).contains(to)
+    }
+
     /// Returns the names of all nodes.
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
         self.nodes.iter().filter_map(|node| node["name"].as_str())
@@ -134,15 +176,58 @@ impl Flow {
 
     /// Lets a node do nothing but pass its items to one output, or to the first.
     pub(super) fn pass(&mut self, name: &str, output: usize) {
+        self.replace(name, "n8n-nodes-base.noOp", 1.0, json!({}), output);
+    }
+
+    /// Puts a node with one input and one output in the place of another, and gives it the connections of this output.
+    pub(super) fn replace(&mut self, name: &str, kind: &str, version: f64, parameters: Value, output: usize) {
         if let Some(node) = self.node_mut(name) {
-            node["type"] = json!("n8n-nodes-base.noOp");
-            node["typeVersion"] = json!(1);
-            node["parameters"] = json!({});
+            *node = json!({"name": name, "type": kind, "typeVersion": version, "position": node["position"]});
+            node["parameters"] = parameters;
         }
         let taken = self.connections[name]["main"][output].clone();
-        if !taken.is_null() {
-            self.connections[name]["main"] = json!([taken]);
+        if !self.connections[name]["main"].is_null() {
+            self.connections[name]["main"] = json!([if taken.is_null() { json!([]) } else { taken }]);
         }
+        for ends in self.ends_mut() {
+            ends.retain(|end| end["node"] != name || end["type"] == "main");
+            ends.iter_mut()
+                .filter(|end| end["node"] == name)
+                .for_each(|end| end["index"] = json!(0));
+        }
+    }
+
+    /// Adds a node that gets the items of another just before that one runs, and leaves them as they are.
+    pub(super) fn add_beside(&mut self, name: &str, mut added: Value) {
+        let at = |axis: usize| {
+            self.node(name)
+                .and_then(|node| node["position"][axis].as_f64())
+                .unwrap_or_default()
+        };
+        // n8n runs the upper branch first, or in its older order the first connection.
+        added["position"] = json!([at(0), at(1) - 1.0]);
+        for ends in self.ends_mut() {
+            if let Some(at) = ends.iter().position(|end| end["node"] == name && end["type"] == "main") {
+                ends.insert(at, json!({"node": added["name"], "type": "main", "index": 0}));
+            }
+        }
+        self.nodes.push(added);
+    }
+
+    /// Iterates over the connections of each output.
+    fn ends_mut(&mut self) -> impl Iterator<Item = &mut Vec<Value>> {
+        let kinds = self
+            .connections
+            .as_object_mut()
+            .into_iter()
+            .flat_map(serde_json::Map::values_mut);
+        let outputs = kinds
+            .filter_map(Value::as_object_mut)
+            .flat_map(serde_json::Map::values_mut);
+        outputs
+            .filter_map(Value::as_array_mut)
+            .flatten()
+            .filter_map(Value::as_array_mut)
     }
 
     /// Removes the proxies that nodes have as an option, and returns the names of those nodes.
@@ -161,19 +246,11 @@ impl Flow {
     pub(super) fn retain(&mut self, names: &BTreeSet<String>) {
         let is_kept = |name: &Value| name.as_str().is_some_and(|name| names.contains(name));
         self.nodes.retain(|node| is_kept(&node["name"]));
-        let Some(connections) = self.connections.as_object_mut() else {
-            return;
-        };
-        connections.retain(|name, _| names.contains(name));
-        let outputs = connections
-            .values_mut()
-            .filter_map(Value::as_object_mut)
-            .flat_map(serde_json::Map::values_mut);
-        for output in outputs.filter_map(Value::as_array_mut).flatten() {
-            if let Some(ends) = output.as_array_mut() {
-                ends.retain(|end| is_kept(&end["node"]));
-            }
+        if let Some(connections) = self.connections.as_object_mut() {
+            connections.retain(|name, _| names.contains(name));
         }
+        self.ends_mut()
+            .for_each(|ends| ends.retain(|end| is_kept(&end["node"])));
     }
 
     /// Returns all nodes by their names.
@@ -194,6 +271,35 @@ pub(super) fn kind(node: &Value) -> &str {
 /// Returns the kind without the name of its package.
 pub(super) fn short_kind(node: &Value) -> &str {
     kind(node).rsplit('.').next().unwrap_or_default()
+}
+
+/// Returns the same without `Tool`, which an agent's variant of a node ends with.
+pub(super) fn service(node: &Value) -> &str {
+    short_kind(node).trim_end_matches("Tool")
+}
+
+pub(super) fn name(node: &Value) -> &str {
+    node["name"].as_str().unwrap_or_default()
+}
+
+/// Returns the text of a parameter, also of one that is chosen from a list.
+pub(super) fn text(parameter: &Value) -> String {
+    match parameter.get("value").unwrap_or(parameter) {
+        Value::String(text) if text.contains("{{") => text.clone(),
+        Value::String(text) => text.trim_start_matches('=').to_owned(),
+        Value::Number(number) => number.to_string(),
+        _ => String::new(),
+    }
+}
+
+/// Iterates over a list, if the value is one.
+pub(super) fn list(value: &Value) -> impl Iterator<Item = &Value> + Clone {
+    value.as_array().into_iter().flatten()
+}
+
+/// Returns whether a node goes on after its own error.
+pub(super) fn continues(node: &Value) -> bool {
+    node["continueOnFail"] == true || node["onError"].as_str().is_some_and(|how| how.starts_with("continue"))
 }
 
 fn names(output: &Value) -> Vec<&str> {

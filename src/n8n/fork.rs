@@ -4,6 +4,9 @@ use serde_json::{Value, json};
 
 use super::flow::{Flow, short_kind};
 
+/// Stands for a field that an item must not have.
+pub(super) const ABSENT: &str = "{absent}";
+
 /// A value that an item must have to take one output of a fork. `text` is the expression that reads it.
 #[derive(Debug)]
 pub(super) struct Wanted {
@@ -13,7 +16,10 @@ pub(super) struct Wanted {
 
 /// Returns whether a node only decides where items go.
 pub(super) fn is_fork(node: &Value) -> bool {
-    matches!(short_kind(node), "if" | "switch" | "filter")
+    matches!(
+        short_kind(node),
+        "if" | "switch" | "filter" | "textClassifier" | "sentimentAnalysis"
+    )
 }
 
 /// Returns the output of a fork behind which most of these nodes are.
@@ -31,7 +37,7 @@ pub(super) fn output_towards(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> boo
     counts.iter().position(|count| *count == most)
 }
 
-/// Returns what an item must say to leave a fork by this output. Only the first output of an If, and any of a Switch, is led to.
+/// Returns what an item must say to leave a fork by this output.
 pub(super) fn wanted(node: &Value, output: usize) -> Vec<Wanted> {
     let parameters = &node["parameters"];
     let conditions = match short_kind(node) {
@@ -40,19 +46,19 @@ pub(super) fn wanted(node: &Value, output: usize) -> Vec<Wanted> {
             let rules = parameters["rules"]["rules"].as_array().into_iter().flatten();
             let mut rules = rules.filter(|rule| rule["output"].as_u64().unwrap_or(0) == output as u64);
             let rule = rules.next().unwrap_or(&Value::Null);
-            return one(&parameters["value1"], rule["operation"].as_str(), &rule["value2"])
+            return one(&parameters["value1"], rule["operation"].as_str(), &rule["value2"], true)
                 .into_iter()
                 .collect();
         }
         "switch" => &parameters["rules"]["values"][output]["conditions"],
-        _ if output == 0 => &parameters["conditions"],
-        _ => return Vec::new(),
+        _ => &parameters["conditions"],
     };
+    let holds = output == 0 || short_kind(node) == "switch";
     if let Some(all) = conditions["conditions"].as_array() {
         let operation = |condition: &Value| condition["operator"]["operation"].as_str().map(str::to_owned);
         let pairs = all.iter();
         return pairs
-            .filter_map(|c| one(&c["leftValue"], operation(c).as_deref(), &c["rightValue"]))
+            .filter_map(|c| one(&c["leftValue"], operation(c).as_deref(), &c["rightValue"], holds))
             .collect();
     }
     // As older nodes have them: by type.
@@ -62,16 +68,43 @@ pub(super) fn wanted(node: &Value, output: usize) -> Vec<Wanted> {
         .filter_map(|(kind, pair)| {
             let default = if kind == "boolean" { json!(false) } else { json!("") };
             let right = pair.get("value2").unwrap_or(&default);
-            one(&pair["value1"], pair["operation"].as_str(), right)
+            one(&pair["value1"], pair["operation"].as_str(), right, holds)
         })
         .collect()
 }
 
-/// Returns the value that meets a single condition, if a special one is needed.
-fn one(left: &Value, operation: Option<&str>, right: &Value) -> Option<Wanted> {
+/// The operations that are the opposite of each other.
+const OPPOSITES: [(&str, &str); 14] = [
+    ("equal", "notEqual"),
+    ("equals", "notEquals"),
+    ("contains", "notContains"),
+    ("startsWith", "notStartsWith"),
+    ("endsWith", "notEndsWith"),
+    ("larger", "smallerEqual"),
+    ("smaller", "largerEqual"),
+    ("gt", "lte"),
+    ("lt", "gte"),
+    ("true", "false"),
+    ("isEmpty", "isNotEmpty"),
+    ("empty", "notEmpty"),
+    ("exists", "notExists"),
+    ("before", "after"),
+];
+
+/// Returns the value with which a single condition holds, or does not, if a special one is needed.
+fn one(left: &Value, operation: Option<&str>, right: &Value, holds: bool) -> Option<Wanted> {
+    let operation = operation.unwrap_or("equal");
+    let mut pairs = OPPOSITES
+        .iter()
+        .flat_map(|(one, other)| [(*one, *other), (*other, *one)]);
+    let operation = if holds {
+        operation
+    } else {
+        pairs.find(|(one, _)| *one == operation)?.1
+    };
     let text = left.as_str().filter(|text| text.starts_with('='))?.to_owned();
     let number = || right.as_f64().or_else(|| right.as_str()?.parse().ok()).unwrap_or(0.0);
-    let value = match operation.unwrap_or("equal") {
+    let value = match operation {
         "equal" | "equals" | "contains" | "startsWith" | "endsWith"
             if !right.as_str().is_some_and(|r| r.starts_with('=')) =>
         {
@@ -79,9 +112,12 @@ fn one(left: &Value, operation: Option<&str>, right: &Value) -> Option<Wanted> {
         }
         "larger" | "largerEqual" | "gt" | "gte" => json!(number() + 1.0),
         "smaller" | "smallerEqual" | "lt" | "lte" => json!(number() - 1.0),
+        "notEqual" | "notEquals" if right.is_boolean() => json!(*right == false),
+        "before" => json!("2020-01-01T09:00:00Z"),
         "true" => json!(true),
         "false" => json!(false),
-        "isEmpty" | "empty" | "notExists" => json!(""),
+        "isEmpty" | "empty" => json!(""),
+        "notExists" => json!(ABSENT),
         _ => return None,
     };
     Some(Wanted { text, value })

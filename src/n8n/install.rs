@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Command;
 
 use super::N8nError;
@@ -11,6 +12,12 @@ use super::N8nError;
 pub const USUAL_VERSION: &str = "2.41.1";
 /// The version of Node that it gets: exactly the one that the tests use.
 const NODE: &str = "node@24.24.0";
+
+/// The packages of that version, as the tests install them.
+const MANIFEST: &str = include_str!("../../tests/n8n/package.json");
+const LOCK: &str = include_str!("../../tests/n8n/package-lock.json");
+/// After how many downloads the progress is told.
+const STEP: usize = 200;
 
 /// An installed n8n.
 #[derive(Clone, Debug)]
@@ -57,7 +64,7 @@ pub async fn find(version: Option<&str>, cache: &Path, say: &mut dyn FnMut(&str)
     ));
     // Two drills may install at once, and one may be interrupted: only a whole folder gets the name that others look for.
     let begun = cache.join(format!("n8n-{version}.{}", std::process::id()));
-    let installed = install(&begun, version).await;
+    let installed = install(&begun, version, say).await;
     if installed.is_ok() && std::fs::rename(&begun, &kept).is_ok() {
         return Ok(program);
     }
@@ -68,37 +75,68 @@ pub async fn find(version: Option<&str>, cache: &Path, say: &mut dyn FnMut(&str)
     installed.map(|()| program)
 }
 
-async fn install(folder: &Path, version: &str) -> Result<(), N8nError> {
+async fn install(folder: &Path, version: &str, say: &mut dyn FnMut(&str)) -> Result<(), N8nError> {
     let failed = |why: String| N8nError::Install(format!("n8n {version} could not be installed: {why}"));
-    std::fs::create_dir_all(folder).map_err(|error| failed(format!("{}: {error}", folder.display())))?;
+    let unwritable = |error| failed(format!("{}: {error}", folder.display()));
+    std::fs::create_dir_all(folder).map_err(unwritable)?;
     let n8n = format!("n8n@{version}");
+    let (command, total) = if version == USUAL_VERSION {
+        std::fs::write(folder.join("package.json"), MANIFEST).map_err(unwritable)?;
+        std::fs::write(folder.join("package-lock.json"), LOCK).map_err(unwritable)?;
+        (
+            vec!["ci"],
+            format!(" of at most {}", LOCK.matches("\"node_modules/").count()),
+        )
+    } else {
+        (vec!["install", &n8n, NODE], String::new())
+    };
+    let mut progress = |count: usize| say(&format!("  {count}{total} packages…"));
+    let arguments = [&command[..], &["--omit=dev", "--ignore-scripts"]].concat();
+    npm(folder, &arguments, &mut progress).await.map_err(failed)?;
+    say("  Building Node and n8n's database…");
     // The scripts of two packages are run: one brings Node's program, the other n8n's own database.
-    for arguments in [
-        &["install", &n8n, NODE, "--omit=dev", "--ignore-scripts"][..],
-        &["rebuild", "node", "sqlite3"],
-    ] {
-        let mut command = Command::new("npm");
-        command
-            .args(arguments)
-            .args(["--no-audit", "--no-fund", "--loglevel=error", "--prefix"])
-            .arg(folder);
-        command.stdin(Stdio::null()).kill_on_drop(true);
-        let output = command.output().await.map_err(|error| failed(error.to_string()))?;
-        if !output.status.success() {
-            let text = String::from_utf8_lossy(&output.stderr);
-            let last: Vec<&str> = text.trim().lines().rev().take(5).collect();
-            return Err(failed(last.into_iter().rev().collect::<Vec<_>>().join("\n")));
+    npm(folder, &["rebuild", "node", "sqlite3"], &mut |_| {})
+        .await
+        .map_err(failed)
+}
+
+/// Runs npm, and tells how many packages it has fetched. Fails with its last words.
+async fn npm(folder: &Path, arguments: &[&str], progress: &mut dyn FnMut(usize)) -> Result<(), String> {
+    let mut command = Command::new("npm");
+    command
+        .args(arguments)
+        .args(["--no-audit", "--no-fund", "--loglevel=http", "--prefix"])
+        .arg(folder);
+    command
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .kill_on_drop(true);
+    let mut child = command.spawn().map_err(|error| error.to_string())?;
+    let mut lines = BufReader::new(child.stderr.take().ok_or("npm has no output")?).split(b'\n');
+    let (mut fetched, mut said) = (0, Vec::new());
+    while let Ok(Some(line)) = lines.next_segment().await {
+        let line = String::from_utf8_lossy(&line);
+        if !line.starts_with("npm http") {
+            said.push(line.into_owned());
+        } else if line.contains(".tgz") {
+            fetched += 1;
+            if fetched % STEP == 0 {
+                progress(fetched);
+            }
         }
     }
-    Ok(())
+    match child.wait().await.map_err(|error| error.to_string())?.success() {
+        true => Ok(()),
+        false => Err(said[said.len().saturating_sub(5)..].join("\n")),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
     fn a_drill_installs_the_n8n_and_the_node_that_the_tests_use() {
-        let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/n8n/package-lock.json");
-        let lock: serde_json::Value = serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap();
+        let lock: serde_json::Value = serde_json::from_str(super::LOCK).unwrap();
         let version = |name: &str| {
             lock["packages"][format!("node_modules/{name}")]["version"]
                 .as_str()

@@ -1,19 +1,14 @@
-//! Mends what keeps a workflow from its writes where its owner's accounts, data and answers are missing.
+//! Mends what a file lacks without its owner's accounts, as far as that can be seen before a run.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
 use super::change::{Change, ChangeKind};
-use super::event::{item, value};
-use super::execution::Execution;
+use super::event::value;
 use super::flow::{Flow, kind, short_kind};
-use super::fork::{is_fork, output_towards};
 use super::node_type::{NodeTypes, Property};
 use super::reading::{Hint, Step, is_address};
-
-/// Lets a node that failed give its error as an item.
-const GOES_ON: &str = "continueRegularOutput";
 
 /// Items that stand in for the output of nodes, by node.
 pub(super) type Pins = BTreeMap<String, Value>;
@@ -41,6 +36,20 @@ pub(super) fn call_tools(flow: &mut Flow) -> Vec<Change> {
         .collect()
 }
 
+/// Lets each pause end at once, and each wait for a call that has a time limit reach that limit.
+pub(super) fn shorten_waits(flow: &mut Flow) -> Vec<Change> {
+    let is_timed = |node: &&mut Value| {
+        let is_open = matches!(node["parameters"]["resume"].as_str(), Some("webhook" | "form"))
+            && node["parameters"]["limitWaitTime"] != true;
+        short_kind(node) == "wait" && node["disabled"] != true && !is_open
+    };
+    let shorten = |node: &mut Value| {
+        node["parameters"] = json!({"amount": 0.01, "unit": "seconds"});
+        Change::new(super::flow::name(node), ChangeKind::Shortened)
+    };
+    flow.nodes.iter_mut().filter(is_timed).map(shorten).collect()
+}
+
 /// Mends what can be seen in the file.
 pub(super) fn before_a_run(flow: &mut Flow, types: &NodeTypes, version: &str) -> Vec<Change> {
     let mut changes = Vec::new();
@@ -49,10 +58,15 @@ pub(super) fn before_a_run(flow: &mut Flow, types: &NodeTypes, version: &str) ->
         let Some(node) = flow.node_mut(&name) else { continue };
         let is_off = node["disabled"] == true;
         let mut change = |kind| changes.push(Change::new(&name, kind));
-        if !types.knows(node) && kind(node).ends_with("Trigger") {
-            // Its event is made up anyway.
-            node["type"] = json!("n8n-nodes-base.manualTrigger");
-            node["typeVersion"] = json!(1);
+        if types.is_trigger(node) {
+            // The copy has a webhook in its place.
+            if let Some(filled) = types
+                .polls(node)
+                .then(|| fill(node, types))
+                .filter(|filled| !filled.is_empty())
+            {
+                change(ChangeKind::Filled(filled));
+            }
             continue;
         }
         if !types.knows(node) && is_off {
@@ -72,14 +86,6 @@ pub(super) fn before_a_run(flow: &mut Flow, types: &NodeTypes, version: &str) ->
         }
         match short_kind(node) {
             _ if is_off => {}
-            "wait"
-                if node["parameters"]["resume"]
-                    .as_str()
-                    .is_none_or(|resume| resume == "timeInterval") =>
-            {
-                node["parameters"] = json!({"amount": 0.1, "unit": "seconds"});
-                change(ChangeKind::Shortened);
-            }
             "memoryPostgresChat" | "memoryRedisChat" | "memoryMongoDbChat" => {
                 node["type"] = json!("@n8n/n8n-nodes-langchain.memoryBufferWindow");
                 node["typeVersion"] = json!(1.3);
@@ -114,7 +120,11 @@ fn fill(node: &mut Value, types: &NodeTypes) -> Vec<String> {
         // Airtable has ended the older keys, and n8n refuses them.
         node["parameters"]["authentication"] = json!("airtableTokenApi");
     }
-    let columns = &mut node["parameters"]["columns"];
+    let mut absent = Value::Null;
+    let columns = node["parameters"]
+        .get_mut("columns")
+        .filter(|columns| columns.is_object())
+        .unwrap_or(&mut absent);
     if columns["mappingMode"] == "defineBelow" && columns["schema"].as_array().is_none_or(Vec::is_empty) {
         // n8n's page puts the columns there when it has asked for them.
         let names = columns["value"].as_object().into_iter().flatten();
@@ -124,7 +134,10 @@ fn fill(node: &mut Value, types: &NodeTypes) -> Vec<String> {
         let schema = schema.collect();
         columns["schema"] = schema;
     }
-    let sheet = &mut node["parameters"]["sheetName"];
+    let sheet = node["parameters"]
+        .get_mut("sheetName")
+        .filter(|sheet| sheet.is_object())
+        .unwrap_or(&mut absent);
     let is_number = |text: &str| text.starts_with('=') || text.trim_start_matches("gid=").parse::<u32>().is_ok();
     if sheet["value"]
         .as_str()
@@ -134,11 +147,8 @@ fn fill(node: &mut Value, types: &NodeTypes) -> Vec<String> {
         let name = sheet["cachedResultName"].as_str().filter(|name| !name.is_empty());
         *sheet = json!({"__rl": true, "mode": "name", "value": name.map_or_else(|| sheet["value"].clone(), |name| json!(name))});
     }
-    for set in node["parameters"]["assignments"]["assignments"]
-        .as_array_mut()
-        .into_iter()
-        .flatten()
-    {
+    let assignments = node.pointer_mut("/parameters/assignments/assignments");
+    for set in assignments.and_then(Value::as_array_mut).into_iter().flatten() {
         // `<your e-mail address>`
         let is_open = |text: &str| text.starts_with('<') && text.ends_with('>') && !text.contains("</");
         if let Some(text) = set["value"].as_str().filter(|text| is_open(text)) {
@@ -177,7 +187,7 @@ fn id(node: &Value, parameter: &str) -> &'static str {
 }
 
 /// Gives a node new ids in the place of those that n8n refuses, and returns the names of the parameters.
-fn replace_ids(node: &mut Value, types: &NodeTypes) -> Vec<String> {
+pub(super) fn replace_ids(node: &mut Value, types: &NodeTypes) -> Vec<String> {
     let locators = types
         .properties(node)
         .into_iter()
@@ -245,147 +255,16 @@ fn filling(node: &Value, property: &Property) -> Option<Value> {
     }
 }
 
-/// Mends one thing that kept the last execution from its writes, if there is any.
-pub(super) fn after_a_run(
-    flow: &mut Flow,
-    types: &NodeTypes,
-    pins: &mut Pins,
-    execution: &Execution,
-    aims: &[String],
-) -> Option<Change> {
-    let is_aim = |name: &str| aims.iter().any(|aim| aim == name);
-    if execution.stopped.is_some() {
-        if let Some(change) = leave_loop(flow, execution) {
-            return Some(change);
-        }
-        // Or a node never ends, because it asks for one page after the other.
-        let ran = |name: &str| execution.items.contains_key(name);
-        let is_busy = |name: &&str| !ran(name) && !is_aim(name) && flow.before(name).into_iter().any(ran);
-        let busy = flow.names().find(is_busy)?.to_owned();
-        pins.insert(busy.clone(), item(flow, &busy, &is_aim));
-        return Some(Change::new(&busy, ChangeKind::Sampled("it did not end".to_owned())));
-    }
-    if let Some(failed) = &execution.failed {
-        let error = execution.errors.get(failed).map_or("", String::as_str);
-        if error.contains("Not a valid") {
-            let replaced = flow
-                .node_mut(failed)
-                .map(|node| replace_ids(node, types))
-                .unwrap_or_default();
-            if !replaced.is_empty() {
-                return Some(Change::new(failed, ChangeKind::Filled(replaced)));
-            }
-        }
-        // What a tool or a loader of files gets, its agent or store was given.
-        let root = flow.names().find(|root| flow.helpers(root).contains(&failed.as_str()));
-        let leads_to_tools = flow.helpers(failed).into_iter().any(is_aim);
-        if !is_aim(failed) && root.is_none() && !leads_to_tools && !pins.contains_key(failed) {
-            pins.insert(failed.clone(), item(flow, failed, &is_aim));
-            return Some(Change::new(failed, ChangeKind::Sampled(format!("it failed: {error}"))));
-        }
-        // A write may fail because of what it was given. Then it gets all that it reads.
-        let sources = flow.before(root.unwrap_or(failed)).into_iter();
-        let source = { sources }.find(|source| !is_aim(source) && !pins.contains_key(*source));
-        if let Some(source) = source.filter(|_| is_aim(failed) || root.is_some()).map(str::to_owned) {
-            pins.insert(source.clone(), item(flow, &source, &is_aim));
-            let why = format!("\"{failed}\" could not use what it gave: {error}");
-            return Some(Change::new(&source, ChangeKind::Sampled(why)));
-        }
-        let is_checked = error.contains("has issues") || error.contains("have issues");
-        let is_write = is_aim(failed);
-        let node = flow.node_mut(failed).filter(|node| node["disabled"] != true)?;
-        if is_write && !is_checked && node["onError"] != GOES_ON {
-            node["onError"] = json!(GOES_ON);
-            return Some(Change::new(failed, ChangeKind::GoesOn(error.to_owned())));
-        }
-        node["disabled"] = json!(true);
-        return Some(Change::new(failed, ChangeKind::LeftOut(format!("it failed: {error}"))));
-    }
-    let ran = |name: &str| execution.items.contains_key(name);
-    let waits = |name: &str| {
-        flow.node(name)
-            .is_some_and(|node| matches!(short_kind(node), "wait" | "form"))
-    };
-    let waiting = execution
-        .waiting
-        .as_ref()
-        .filter(|name| waits(name) && !pins.contains_key(*name));
-    if let Some(waiting) = waiting {
-        pins.insert(waiting.clone(), item(flow, waiting, &is_aim));
-        let why = "it waits for a person or for another workflow".to_owned();
-        return Some(Change::new(waiting, ChangeKind::Sampled(why)));
-    }
-    let names: Vec<String> = execution.items.keys().cloned().collect();
-    for name in names {
-        let misses_aim = |next: &&str| !ran(next) && flow.from(next).into_iter().any(|node| is_aim(node) && !ran(node));
-        let outputs = flow.outputs(&name);
-        let Some(missing) = outputs.iter().position(|output| output.iter().any(misses_aim)) else {
-            continue;
-        };
-        let node = flow.node(&name)?;
-        if is_fork(node) {
-            if execution.has_written {
-                continue;
-            }
-            let output = output_towards(flow, &name, &is_aim)?;
-            flow.pass(&name, output);
-            return Some(Change::new(&name, ChangeKind::Forced));
-        }
-        let is_empty = execution.items[&name].get(missing).is_none_or(|items| *items == 0);
-        if is_empty
-            && missing == 0
-            && short_kind(node) != "splitInBatches"
-            && !types.writes(node)
-            && !pins.contains_key(&name)
-        {
-            pins.insert(name.clone(), item(flow, &name, &is_aim));
-            return Some(Change::new(&name, ChangeKind::Sampled("it found nothing".to_owned())));
-        }
-    }
-    if execution.has_written {
-        return None;
-    }
-    let updates =
-        |node: &&mut Value| short_kind(node).starts_with("googleSheets") && node["parameters"]["operation"] == "update";
-    let node = flow
-        .nodes
-        .iter_mut()
-        .filter(updates)
-        .find(|node| node["name"].as_str().is_some_and(ran))?;
-    node["parameters"]["operation"] = json!("appendOrUpdate");
-    Some(Change::new(node["name"].as_str()?, ChangeKind::Adds))
-}
-
-/// Lets a fork that sends items round in a circle send them on: what it waits for never comes from a service that nobody described.
-fn leave_loop(flow: &mut Flow, execution: &Execution) -> Option<Change> {
-    let ran = |name: &&str| execution.items.contains_key(*name);
-    for name in execution.items.keys() {
-        let goes_round = |nodes: &Vec<&str>| nodes.iter().any(|node| flow.from(node).contains(name.as_str()));
-        let outputs = flow.outputs(name);
-        if !flow.node(name).is_some_and(is_fork) || !outputs.iter().any(goes_round) {
-            continue;
-        }
-        // Inside a larger circle, all ways lead back. Then it is the one that was never taken.
-        let leads_on = |nodes: &Vec<&str>| !nodes.is_empty() && (!goes_round(nodes) || !nodes.iter().any(ran));
-        if let Some(output) = outputs.iter().position(leads_on) {
-            flow.pass(name, output);
-            return Some(Change::new(name, ChangeKind::Forced));
-        }
-    }
-    None
-}
-
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use serde_json::{Value, json};
 
-    use super::super::execution::Execution;
     use super::super::flow::Flow;
-    use super::super::node_type::NodeTypes;
-    use super::{Pins, after_a_run, before_a_run, call_tools, replace_ids};
+    use super::super::node_type::{Catalog, NodeTypes};
+    use super::{before_a_run, call_tools};
 
     /// Makes a workflow of `name: kind` and of ways such as `a>b`, all from the first outputs or, with `!`, from the second.
-    fn flow(nodes: &[(&str, &str, Value)], ways: &str) -> (Flow, NodeTypes) {
+    pub(in crate::n8n) fn flow(nodes: &[(&str, &str, Value)], ways: &str) -> (Flow, NodeTypes) {
         let all: Vec<Value> = nodes
             .iter()
             .map(|(name, kind, parameters)| json!({"name": name, "type": format!("n8n-nodes-base.{kind}"), "parameters": parameters}))
@@ -409,6 +288,11 @@ mod tests {
             ("telegram", "output", json!([text("chatId")])),
             ("gmail", "output", json!([to_list])),
             ("googleSheets", "input", json!([])),
+            (
+                "notion",
+                "output",
+                json!([{"name": "pageId", "type": "resourceLocator"}, {"name": "to", "type": "resourceLocator"}]),
+            ),
             ("form", "input", json!([])),
             ("if", "transform", json!([])),
             ("manualTrigger", "trigger", json!([])),
@@ -417,7 +301,8 @@ mod tests {
             let name = format!("n8n-nodes-base.{name}");
             json!({"name": name, "version": 1, "group": [group], "credentials": [{"name": "any"}], "properties": properties})
         });
-        let types = NodeTypes::of(&flow, described.to_vec());
+        let catalog = Catalog::parse(json!(described).to_string().as_bytes(), b"[]").unwrap();
+        let types = NodeTypes::of(flow.nodes.iter(), &catalog);
         (flow, types)
     }
 
@@ -463,88 +348,5 @@ mod tests {
         );
         assert_eq!(flow.before("Server"), ["Started by hand"]);
         assert_eq!(flow.helpers("Server"), ["Model of the agent"]);
-    }
-
-    #[test]
-    fn ids_that_n8n_refuses_are_replaced() {
-        let (mut flow, mut types) = flow(
-            &[(
-                "Page",
-                "notion",
-                json!({"pageId": {"value": "YOUR PAGE"}, "to": {"value": "={{ 1 }}"}}),
-            )],
-            "",
-        );
-        assert!(
-            replace_ids(flow.node_mut("Page").unwrap(), &types).is_empty(),
-            "nobody knows what is an id"
-        );
-        let locator = |name: &str| json!({"name": name, "type": "resourceLocator"});
-        let notion =
-            json!({"name": "n8n-nodes-base.notion", "version": 1, "properties": [locator("pageId"), locator("to")]});
-        types = NodeTypes::of(&flow, vec![notion]);
-        let execution = Execution {
-            failed: Some("Page".to_owned()),
-            errors: [("Page".to_owned(), "Not a valid Notion page".to_owned())].into(),
-            ..Execution::default()
-        };
-        let change = after_a_run(&mut flow, &types, &mut Pins::new(), &execution, &["Page".to_owned()]);
-        assert_eq!(
-            change.unwrap().to_string(),
-            "\"Page\" had nothing usable in pageId, which was filled"
-        );
-    }
-
-    #[test]
-    fn a_run_that_stops_before_its_writes_is_led_on() {
-        let nodes = [
-            ("Start", "manualTrigger", json!({})),
-            ("Page", "form", json!({})),
-            ("Done?", "if", json!({})),
-            ("Mail", "gmail", json!({})),
-            ("Row", "googleSheets", json!({"operation": "update"})),
-        ];
-        // Behind the mail it begins again: all ways lead round.
-        let ways = "Start>Page Page>Done? Done?>Mail Done?!>Page Mail>Page Mail>Row";
-        let ran = |names: &[&str]| names.iter().map(|name| ((*name).to_owned(), vec![1])).collect();
-        let stopped = Some("it was still busy after 20 s".to_owned());
-        for (execution, change) in [
-            (
-                Execution {
-                    items: ran(&["Start", "Page"]),
-                    waiting: Some("Page".to_owned()),
-                    ..Execution::default()
-                },
-                "\"Page\" was given a sample item, because it waits for a person or for another workflow",
-            ),
-            (
-                Execution {
-                    items: ran(&["Start", "Page", "Done?"]),
-                    stopped: stopped.clone(),
-                    ..Execution::default()
-                },
-                "\"Done?\" led away from the writes, or round in a circle, and was forced to go on. It may be the guard against doing things twice",
-            ),
-            (
-                Execution {
-                    items: ran(&["Start"]),
-                    stopped,
-                    ..Execution::default()
-                },
-                "\"Page\" was given a sample item, because it did not end",
-            ),
-            (
-                Execution {
-                    items: ran(&["Start", "Page", "Done?", "Mail", "Row"]),
-                    ..Execution::default()
-                },
-                "\"Row\" adds the row that it would update, because the sheet has no such row",
-            ),
-        ] {
-            let (mut flow, types) = flow(&nodes, ways);
-            let aims = ["Mail", "Row"].map(str::to_owned);
-            let made = after_a_run(&mut flow, &types, &mut Pins::new(), &execution, &aims);
-            assert_eq!(made.map(|change| change.to_string()).as_deref(), Some(change));
-        }
     }
 }

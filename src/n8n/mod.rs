@@ -1,32 +1,56 @@
-//! Runs an n8n workflow file in a throwaway n8n whose every call goes to the suite.
+//! Runs n8n workflow files in a throwaway n8n whose every call goes to the suite.
 //!
-//! [`install`](find) finds or installs n8n, [`N8n`] is one that runs, and [`Workflow`] is a file that was made ready for it: its credentials
-//! are made up, its trigger gets an event, and what keeps it from its writes is mended, each time with a [`Change`].
+//! [`install`](find) finds or installs n8n, [`N8n`] is one that runs, and [`Workflow`] is one trigger that is ready for a drill.
+//!
+//! - The files: `file`, `files`, `source` and `flow`.
+//! - What a file says: `node_type`, `reading` (the fields that expressions read), `fork`, `event` (sample items), `store` (guards) and
+//!   `plan` (triggers and sweepers).
+//! - What runs: `bundle` (the workflows of one drill), `credentials`, `seeds`, `copy` (their JSON) and `stage` (the state before a run).
+//! - Reaching the writes: `rehearsal`, with `mending` before a run and `obstacles` after one. Each [`Change`] is reported.
+//! - n8n itself: `install`, `process`, `api`, `control`, `watch` (the executions of a run) and `execution`.
+//! - For the report: `insight` and `advice`.
 
+mod advice;
 mod api;
+mod bundle;
 mod change;
+mod control;
+mod copy;
 mod credentials;
 mod event;
 mod execution;
 mod file;
+mod files;
 mod flow;
 mod fork;
-mod google;
+mod insight;
 mod install;
 mod mending;
 mod node_type;
+mod obstacles;
 mod plan;
 mod process;
 mod reading;
-mod sheets;
+mod rehearsal;
+mod seeds;
 mod source;
+mod stage;
+mod store;
+mod watch;
 mod workflow;
 
+pub(crate) use self::advice::Repeat;
 pub use self::change::Change;
+pub(crate) use self::copy::Variant;
+pub(crate) use self::file::Unreadable;
+pub(crate) use self::files::{GivenWorkflow, Shard, choose, variables};
+pub(crate) use self::insight::Insight;
 pub use self::install::{Program, USUAL_VERSION, find};
+pub(crate) use self::plan::{Case, Library, NoCase};
 pub use self::process::N8n;
 pub use self::source::WorkflowSource;
-pub(crate) use self::source::fuzz;
+pub(crate) use self::source::{fuzz, parse_event};
+pub(crate) use self::workflow::Start;
 pub use self::workflow::{NodeRole, RunEnd, Workflow};
 
 /// Returns whether n8n calls a host by itself, for telemetry and news.

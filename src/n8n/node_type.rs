@@ -1,12 +1,45 @@
 //! What n8n says about its kinds of nodes: which credentials one needs, and whether it writes somewhere.
 
+use http::Method;
 use serde::Deserialize;
 use serde_json::Value;
+use serde_json::value::RawValue;
 
-use super::flow::{Flow, kind, short_kind};
+use super::N8nError;
+use super::api::Api;
+use super::flow::{kind, short_kind};
 
 /// How deep one default may depend on others.
 const MAX_DEPTH: u8 = 5;
+
+/// All kinds of nodes and credentials that an n8n has. A node's description is parsed only when a workflow uses it.
+#[derive(Debug, Default)]
+pub(super) struct Catalog {
+    nodes: Vec<(String, Box<RawValue>)>,
+    pub(super) credentials: Vec<Value>,
+}
+
+impl Catalog {
+    pub(super) async fn read(api: &Api) -> Result<Self, N8nError> {
+        let nodes = api.bytes(Method::GET, "/types/nodes.json", None).await?;
+        let credentials = api.bytes(Method::GET, "/types/credentials.json", None).await?;
+        Self::parse(&nodes, &credentials)
+            .map_err(|error| N8nError::N8n(format!("n8n's list of types is unreadable: {error}")))
+    }
+
+    pub(super) fn parse(nodes: &[u8], credentials: &[u8]) -> serde_json::Result<Self> {
+        #[derive(Deserialize)]
+        struct Named {
+            name: String,
+        }
+        let named = |node: Box<RawValue>| Ok((serde_json::from_str::<Named>(node.get())?.name, node));
+        let nodes: Vec<Box<RawValue>> = serde_json::from_slice(nodes)?;
+        Ok(Self {
+            nodes: nodes.into_iter().map(named).collect::<serde_json::Result<_>>()?,
+            credentials: serde_json::from_slice(credentials)?,
+        })
+    }
+}
 
 /// The kinds of nodes in a workflow, as n8n describes them.
 #[derive(Debug, Default)]
@@ -19,6 +52,8 @@ struct NodeType {
     version: OneOrMany,
     #[serde(default)]
     group: Vec<String>,
+    #[serde(default)]
+    polling: bool,
     #[serde(default)]
     credentials: Vec<Needed>,
     properties: Vec<Property>,
@@ -59,12 +94,12 @@ pub(super) struct Property {
 }
 
 impl NodeTypes {
-    /// Takes those of n8n's kinds that the workflow uses.
-    pub(super) fn of(flow: &Flow, all: Vec<Value>) -> Self {
-        let is_used = |description: &Value| flow.nodes.iter().any(|node| description["name"] == kind(node));
-        let used = all.into_iter().filter(is_used);
+    /// Takes those of n8n's kinds that these nodes use.
+    pub(super) fn of<'n>(nodes: impl Iterator<Item = &'n Value>, catalog: &Catalog) -> Self {
+        let used: std::collections::BTreeSet<&str> = nodes.map(kind).collect();
+        let used = catalog.nodes.iter().filter(|(name, _)| used.contains(name.as_str()));
         Self(
-            used.filter_map(|description| serde_json::from_value(description).ok())
+            used.filter_map(|(_, description)| serde_json::from_str(description.get()).ok())
                 .collect(),
         )
     }
@@ -94,9 +129,30 @@ impl NodeTypes {
     }
 
     pub(super) fn is_trigger(&self, node: &Value) -> bool {
+        let is_listed = |kind: &NodeType| kind.group.iter().any(|group| group == "trigger");
         self.find(node)
-            .is_some_and(|kind| kind.group.iter().any(|group| group == "trigger"))
-            || matches!(short_kind(node), "webhook" | "executeWorkflowTrigger" | "manualTrigger")
+            .map_or_else(|| kind(node).ends_with("Trigger"), is_listed)
+            || matches!(
+                short_kind(node),
+                "webhook" | "executeWorkflowTrigger" | "manualTrigger" | "start"
+            )
+    }
+
+    /// Returns whether a trigger asks its service for news, and remembers what it has seen.
+    pub(super) fn polls(&self, node: &Value) -> bool {
+        self.find(node).is_some_and(|kind| kind.polling) || !node["parameters"]["pollTimes"].is_null()
+    }
+
+    /// Returns the value of a parameter that is a text, or its default.
+    pub(super) fn text(&self, node: &Value, name: &str) -> String {
+        match self
+            .find(node)
+            .map_or_else(|| node["parameters"][name].clone(), |kind| kind.value(node, name, 0))
+        {
+            Value::String(text) => text,
+            Value::Null => String::new(),
+            other => other.to_string(),
+        }
     }
 
     /// Returns the names of the credentials that a node needs.
@@ -146,7 +202,7 @@ impl NodeTypes {
                     .iter()
                     .any(|method| matches!(method.as_str(), Some("GET" | "HEAD" | "OPTIONS")))
             }
-            "respondToWebhook" | "form" | "crypto" | "jwt" | "n8n" | "rssFeedRead" => false,
+            "respondToWebhook" | "form" | "wait" | "crypto" | "jwt" | "n8n" | "rssFeedRead" => false,
             _ => !kind.credentials.is_empty() && !self.reads(node),
         }
     }

@@ -1,94 +1,440 @@
-//! What of a workflow is run: one trigger, all behind it, and the nodes that write.
+//! What is drilled of a set of workflows: the triggers that bring work, each with the sweepers that follow it.
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::credentials::is_direct;
-use super::flow::{Flow, short_kind};
-use super::node_type::NodeTypes;
+use super::change::Change;
+use super::credentials::needs_server;
+use super::files::GivenWorkflow;
+use super::flow::{Flow, name, short_kind, text};
+use super::mending::{before_a_run, call_tools, shorten_waits};
+use super::node_type::{Catalog, NodeTypes};
+use super::store::{access, uses_server, uses_static_data};
+use crate::terminal::printable;
 
-/// The part of a workflow that is run.
-#[derive(Debug)]
-pub(super) struct Plan {
-    pub(super) flow: Flow,
-    pub(super) trigger: String,
-    /// The nodes that write to a service which the suite plays.
-    pub(super) aims: Vec<String>,
+/// The words by which the names of a schedule's workflow or nodes say that it looks after unfinished jobs.
+const SWEEPER_WORDS: [&str; 9] = [
+    "sweep", "stuck", "stale", "reaper", "janitor", "watchdog", "reconcil", "recover", "orphan",
+];
+/// How expressions, scripts and queries compare the age of a job, without spaces.
+const AGE_LIMITS: [&str; 5] = [".minus(", "now()-", "now-", "interval'", ".diffnow("];
+
+/// What starts a trigger, which decides what follows a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// A sender that may deliver an event more than once.
+    Sender,
+    /// A clock, whose next tick comes in any case.
+    Clock,
+    /// n8n asks a service, and gives each item once.
+    Poller,
+    Person,
+    /// Another execution: it calls a sub-workflow, or fails.
+    Caller,
 }
 
-impl Plan {
-    /// Chooses the trigger with most writes behind it, and leaves out what does not run because of it.
-    pub(super) fn new(mut flow: Flow, types: &NodeTypes, credentials: &[Value]) -> Result<Self, String> {
-        let is_played = |node: &Value| {
-            !types
-                .credentials(node)
-                .iter()
-                .any(|name| needs_server(credentials, name))
+/// A node of one of the workflows.
+pub(super) type Place = (usize, String);
+
+/// One trigger to drill.
+#[derive(Clone, Debug)]
+pub(crate) struct Case {
+    pub(super) workflow: usize,
+    pub(crate) trigger: String,
+    pub(super) sweepers: Vec<Place>,
+    /// The writes that the event should reach. With none, it takes the branch that has most.
+    pub(crate) reach: Vec<String>,
+    /// Whether the user's event is for this trigger.
+    pub(super) takes_event: bool,
+    /// Whether it also follows another trigger. If it did anything there, it is that one's sweeper and is not drilled alone.
+    pub(crate) may_be_sweeper: bool,
+}
+
+/// Why a workflow has nothing to drill.
+#[derive(Debug)]
+pub(crate) enum NoCase {
+    /// It is drilled with others, or writes nothing.
+    Skipped(String),
+    Unusable(String),
+}
+
+/// All given workflows, as far as they can be made ready without a run.
+#[derive(Debug)]
+pub(crate) struct Library {
+    pub(crate) given: Vec<GivenWorkflow>,
+    /// The working copies, each with what was changed in it.
+    pub(super) flows: Vec<(Flow, Vec<Change>)>,
+    pub(super) types: std::sync::Arc<NodeTypes>,
+    /// The types of credentials that are for servers without a mock.
+    servers: BTreeSet<String>,
+    /// The event for a sweeper.
+    pub(crate) sweep_event: Option<Value>,
+}
+
+impl Library {
+    pub(super) fn new(given: Vec<GivenWorkflow>, catalog: &Catalog, version: &str) -> Self {
+        let copy = |given: &GivenWorkflow| {
+            let mut flow = given.source.flow.clone();
+            let proxied = flow.remove_proxies().into_iter();
+            let mut changes: Vec<_> = proxied
+                .map(|name| Change::new(&name, super::change::ChangeKind::WithoutProxy))
+                .collect();
+            changes.extend(shorten_waits(&mut flow));
+            if given.source.mends {
+                changes.extend(call_tools(&mut flow));
+            }
+            (flow, changes)
         };
-        let aims = flow.nodes.iter().filter(|node| types.writes(node) && is_played(node));
-        let aims: Vec<String> = aims
-            .filter_map(|node| node["name"].as_str().map(str::to_owned))
-            .collect();
-        let count = |name: &str| {
-            flow.from(name)
-                .into_iter()
-                .filter(|name| aims.iter().any(|aim| aim == name))
-                .count()
-        };
-        let triggers = flow.nodes.iter().filter(|node| types.is_trigger(node));
-        // Authors turn off the trigger of what they publish.
-        let reach = |node: &&Value| {
-            let writes = count(node["name"].as_str().unwrap_or_default());
-            let is_on = writes > 0 && node["disabled"] != true;
-            (is_on, writes, !short_kind(node).starts_with("manual"))
-        };
-        let Some(trigger) = triggers.max_by_key(reach).and_then(|node| node["name"].as_str()) else {
-            return Err("it has no trigger, so nothing starts it".to_owned());
-        };
-        if count(trigger) == 0 {
-            return Err(format!(
-                "nothing behind \"{trigger}\" writes to a service, so nothing can happen twice"
-            ));
+        let mut flows: Vec<_> = given.iter().map(copy).collect();
+        let types = NodeTypes::of(flows.iter().flat_map(|(flow, _)| &flow.nodes), catalog);
+        for ((flow, changes), _) in flows.iter_mut().zip(&given).filter(|(_, given)| given.source.mends) {
+            changes.extend(before_a_run(flow, &types, version));
         }
-        let trigger = trigger.to_owned();
-        let behind: BTreeSet<String> = flow.from(&trigger).into_iter().map(str::to_owned).collect();
-        flow.retain(&behind);
-        if let Some(node) = flow.node_mut(&trigger) {
-            node["disabled"] = json!(false);
+        let names = catalog.credentials.iter().map(name);
+        Self {
+            servers: names
+                .filter(|name| needs_server(&catalog.credentials, name))
+                .map(str::to_owned)
+                .collect(),
+            // The changes have brought nodes of further kinds.
+            types: NodeTypes::of(flows.iter().flat_map(|(flow, _)| &flow.nodes), catalog).into(),
+            given,
+            flows,
+            sweep_event: None,
         }
-        Ok(Self { flow, trigger, aims })
     }
 
-    /// Names the nodes that need a server of the owner's, such as a database. With `mends`, one that only reads is not among them.
-    pub(super) fn missing(
-        &self,
-        types: &NodeTypes,
-        credentials: &[Value],
-        own: &[Value],
-        mends: bool,
-    ) -> Result<(), String> {
-        let nodes = self
-            .flow
+    pub(super) fn flow(&self, workflow: usize) -> &Flow {
+        &self.flows[workflow].0
+    }
+
+    /// Returns the type of credential that a node needs for a server without a mock.
+    pub(super) fn server_of(&self, node: &Value) -> Option<String> {
+        self.types
+            .credentials(node)
+            .into_iter()
+            .find(|kind| self.servers.contains(kind))
+    }
+
+    /// Returns whether a node writes to a mocked service.
+    pub(super) fn writes(&self, node: &Value) -> bool {
+        self.types.writes(node) && self.server_of(node).is_none()
+    }
+
+    pub(super) fn origin(&self, trigger: &Value) -> Origin {
+        match short_kind(trigger) {
+            "scheduleTrigger" | "cron" | "interval" => Origin::Clock,
+            "emailReadImap" | "localFileTrigger" => Origin::Poller,
+            "manualTrigger" | "start" | "chatTrigger" | "manualChatTrigger" | "evaluationTrigger" => Origin::Person,
+            "executeWorkflowTrigger" | "errorTrigger" => Origin::Caller,
+            _ if self.types.polls(trigger) => Origin::Poller,
+            _ => Origin::Sender,
+        }
+    }
+
+    /// Returns the first trigger of a kind in a workflow.
+    pub(super) fn trigger_of(&self, workflow: usize, kind: &str) -> Option<Place> {
+        let found = self
+            .flow(workflow)
             .nodes
             .iter()
-            .filter(|node| node["disabled"] != true && node["name"] != self.trigger.as_str());
-        let mut missing = Vec::new();
-        for node in nodes.filter(|node| !(mends && types.reads(node))) {
-            let needed = types.credentials(node).into_iter();
-            let needed =
-                needed.filter(|name| needs_server(credentials, name) && !own.iter().any(|own| own["type"] == **name));
-            missing.extend(needed.map(|name| format!("{} needs a server of the kind {name}", node["name"])));
+            .find(|node| short_kind(node) == kind && node["disabled"] != true)?;
+        Some((workflow, name(found).to_owned()))
+    }
+
+    /// Returns the trigger that a node calls, and whether that is only assumed because the workflow that it names was not given.
+    pub(super) fn callee(&self, workflow: usize, node: &Value) -> Option<(Place, bool)> {
+        let named = Some(&node["parameters"]["workflowId"]).filter(|_| calls_workflow(node))?;
+        let (id, listed) = (text(named), named["cachedResultName"].as_str());
+        let entry = |at: usize| self.trigger_of(at, "executeWorkflowTrigger");
+        // Of several files with one id or name, the node's own comes first.
+        let all = || [workflow].into_iter().chain(0..self.flows.len());
+        let known = match id.contains("$workflow.id") {
+            true => entry(workflow),
+            false => (all()
+                .filter(|at| !id.is_empty() && self.flow(*at).id == id)
+                .find_map(entry))
+            .or_else(|| all().filter(|at| listed == Some(&self.flow(*at).name)).find_map(entry)),
+        };
+        let assumed = entry(workflow).filter(|(_, trigger)| {
+            self.given[workflow].source.mends && !self.flow(workflow).leads(trigger, name(node))
+        });
+        known.map(|place| (place, false)).or(assumed.map(|place| (place, true)))
+    }
+
+    /// Returns the trigger that runs when a workflow fails.
+    pub(super) fn error_handler(&self, workflow: usize) -> Option<Place> {
+        let id = text(&self.flow(workflow).original["settings"]["errorWorkflow"]);
+        let named = (0..self.flows.len()).find(|at| !id.is_empty() && self.flow(*at).id == id);
+        self.trigger_of(named.unwrap_or(workflow), "errorTrigger")
+    }
+
+    /// Returns all nodes that can run because of one, also in sub-workflows.
+    pub(super) fn behind(&self, workflow: usize, start: &str) -> Vec<(usize, &Value)> {
+        let (mut found, mut seen, mut next) = (Vec::new(), BTreeSet::new(), vec![(workflow, start.to_owned())]);
+        while let Some((at, start)) = next.pop() {
+            let flow = self.flow(at);
+            for node in flow.from(&start).into_iter().filter_map(|name| flow.node(name)) {
+                if seen.insert((at, name(node))) {
+                    found.push((at, node));
+                    next.extend(self.callee(at, node).map(|(place, _)| place));
+                }
+            }
         }
-        if missing.is_empty() {
-            return Ok(());
+        found
+    }
+
+    fn writes_behind(&self, (workflow, trigger): &Place) -> usize {
+        self.behind(*workflow, trigger)
+            .iter()
+            .filter(|(_, node)| self.writes(node))
+            .count()
+    }
+
+    /// Returns the triggers of a workflow that start by themselves. Authors turn off the trigger of what they publish.
+    fn own_triggers(&self, workflow: usize) -> Vec<&Value> {
+        let all = || {
+            self.flow(workflow)
+                .nodes
+                .iter()
+                .filter(|node| self.types.is_trigger(node) && self.origin(node) != Origin::Caller)
+        };
+        let is_on = |node: &&Value| node["disabled"] != true;
+        let has_work = all()
+            .filter(is_on)
+            .any(|node| !self.flow(workflow).outputs(name(node)).concat().is_empty());
+        all().filter(|node| !has_work || is_on(node)).collect()
+    }
+
+    /// Returns whether a schedule says that it looks after unfinished jobs, or compares their age.
+    fn looks_like_sweeper(&self, (workflow, trigger): &Place) -> bool {
+        let nodes = self.behind(*workflow, trigger);
+        let is_whole = self
+            .own_triggers(*workflow)
+            .iter()
+            .all(|other| self.is_alias(*workflow, name(other), trigger));
+        let names = nodes
+            .iter()
+            .map(|(_, node)| name(node))
+            .chain(is_whole.then_some(self.flow(*workflow).name.as_str()));
+        let names = names.collect::<String>().to_lowercase();
+        let compares_age = |(_, node): &(usize, &Value)| {
+            let parameters = node["parameters"].to_string().to_lowercase().replace(' ', "");
+            AGE_LIMITS.iter().any(|limit| parameters.contains(limit))
+        };
+        SWEEPER_WORDS.iter().any(|word| names.contains(word)) || nodes.iter().any(compares_age)
+    }
+
+    /// Returns whether a trigger starts nothing that another does not.
+    fn is_alias(&self, workflow: usize, trigger: &str, of: &str) -> bool {
+        let flow = self.flow(workflow);
+        flow.from(trigger)
+            .difference(&flow.from(of))
+            .all(|node| *node == trigger)
+    }
+
+    /// Returns whether a schedule reads what the nodes of another trigger write, so that it may finish or repeat their work.
+    fn follows(&self, schedule: &Place, worker: &Place) -> bool {
+        let (reading, writing) = (self.behind(schedule.0, &schedule.1), self.behind(worker.0, &worker.1));
+        let is_same_file = schedule.0 == worker.0;
+        let is_own = |(at, node): &&(usize, &Value)| {
+            !reading
+                .iter()
+                .any(|(other, known)| other == at && name(known) == name(node))
+        };
+        let written: Vec<_> = writing
+            .iter()
+            .filter(is_own)
+            .map(|(_, node)| access(&self.types, node))
+            .filter(|access| access.writes)
+            .collect();
+        let is_sweeper = self.looks_like_sweeper(schedule);
+        let shares = |(_, node): &(usize, &Value)| {
+            let read = access(&self.types, node);
+            // Unrelated workflows use one mailbox or one sheet, too. Rows of a database come only from the worker.
+            let counts = is_same_file || (!uses_static_data(node) && (is_sweeper || uses_server(node)));
+            counts && read.reads && written.iter().any(|written| written.shares(&read))
+        };
+        let is_worker_of_sweeper = !is_sweeper && self.is_clock(worker) && self.looks_like_sweeper(worker);
+        self.is_clock(schedule) && reading.iter().any(shares) && !is_worker_of_sweeper
+    }
+
+    fn is_clock(&self, (workflow, trigger): &Place) -> bool {
+        self.flow(*workflow)
+            .node(trigger)
+            .is_some_and(|node| self.origin(node) == Origin::Clock)
+    }
+
+    fn all_triggers(&self) -> impl Iterator<Item = Place> {
+        let usable = (0..self.flows.len()).filter(|at| self.given[*at].defect.is_none());
+        usable.flat_map(|at| {
+            self.own_triggers(at)
+                .into_iter()
+                .map(move |node| (at, name(node).to_owned()))
+        })
+    }
+
+    /// Returns the triggers that run after a job of this one. A sweeper with a webhook gets the user's event through that.
+    fn sweepers(&self, worker: &Place) -> Vec<Place> {
+        let named = (0..self.flows.len()).filter(|at| self.given[*at].is_sweeper && *at != worker.0);
+        let first_of = |at: usize| {
+            let best = self
+                .own_triggers(at)
+                .into_iter()
+                .min_by_key(|node| self.origin(node) != Origin::Clock)?;
+            Some((at, name(best).to_owned()))
+        };
+        let found = self
+            .all_triggers()
+            .filter(|other| !self.given[other.0].is_sweeper && other != worker && self.follows(other, worker));
+        let by_webhook = |(at, schedule): Place| {
+            let takes_event = |node: &&Value| {
+                self.sweep_event.is_some() && short_kind(node) == "webhook" && self.is_alias(at, name(node), &schedule)
+            };
+            (
+                at,
+                self.own_triggers(at)
+                    .into_iter()
+                    .find(takes_event)
+                    .map_or(schedule.clone(), |node| name(node).to_owned()),
+            )
+        };
+        named.filter_map(first_of).chain(found).map(by_webhook).collect()
+    }
+
+    /// Returns a trigger whose jobs this one follows.
+    fn worker_of(&self, schedule: &Place) -> Option<Place> {
+        let mut others = self
+            .all_triggers()
+            .filter(|other| self.is_clock(schedule) && other != schedule);
+        others.find(|other| self.follows(schedule, other))
+    }
+
+    /// Returns a workflow that calls this one, or has it as its error workflow.
+    fn caller_of(&self, workflow: usize) -> Option<usize> {
+        let calls = |at: &usize| {
+            let called = self
+                .flow(*at)
+                .nodes
+                .iter()
+                .filter_map(|node| Some(self.callee(*at, node)?.0));
+            *at != workflow
+                && called
+                    .chain(self.error_handler(*at))
+                    .any(|(callee, _)| callee == workflow)
+        };
+        (0..self.flows.len()).find(calls)
+    }
+
+    /// Returns what to drill of a workflow, the trigger with most writes first. `is_chosen` says that the user has asked for this one.
+    pub(crate) fn cases(&self, workflow: usize, is_chosen: bool) -> Result<Vec<Case>, NoCase> {
+        let (flow, given) = (self.flow(workflow), &self.given[workflow]);
+        if let Some(defect) = &given.defect {
+            return Err(NoCase::Unusable(defect.clone()));
         }
-        let how = "Give its credential with --credentials FILE, as `n8n export:credentials --decrypted` writes it";
-        Err(format!("{}. {how}", missing.join(", ")))
+        let with = |role: &str, other: usize| {
+            NoCase::Skipped(format!(
+                "it runs as {role} of \"{}\"",
+                printable(&self.flow(other).name)
+            ))
+        };
+        let place = |node: &Value| (workflow, name(node).to_owned());
+        let mut triggers = self.own_triggers(workflow);
+        // A manual trigger beside another is there for trying.
+        let is_automatic = |node: &Value| short_kind(node) != "manualTrigger";
+        let others = triggers.clone();
+        triggers.retain(|node| {
+            is_automatic(node)
+                || !others
+                    .iter()
+                    .filter(|other| is_automatic(other))
+                    .any(|other| self.is_alias(workflow, name(node), name(other)))
+        });
+        let follower = |node: &&Value| Some((name(node).to_owned(), self.worker_of(&place(node))?));
+        let followers: Vec<_> = triggers.iter().filter_map(follower).collect();
+        let is_sweeper = |(schedule, worker): &&(String, Place)| {
+            let own = (workflow, schedule.clone());
+            let is_sure = worker.0 != workflow || self.looks_like_sweeper(&own);
+            is_sure && !(is_chosen && worker.0 != workflow) && !self.follows(worker, &own)
+        };
+        let sweepers: Vec<_> = followers.iter().filter(is_sweeper).collect();
+        triggers.retain(|node| {
+            !sweepers
+                .iter()
+                .any(|(sweeper, _)| self.is_alias(workflow, name(node), sweeper))
+        });
+        let count = |trigger: &Place| {
+            self.writes_behind(trigger)
+                + self
+                    .sweepers(trigger)
+                    .iter()
+                    .map(|sweeper| self.writes_behind(sweeper))
+                    .sum::<usize>()
+        };
+        if !triggers.iter().any(|node| count(&place(node)) > 0) {
+            if let Some((_, worker)) = sweepers.first().filter(|(_, worker)| worker.0 != workflow) {
+                return Err(with("the sweeper", worker.0));
+            }
+            if let Some(caller) = self.caller_of(workflow).filter(|_| !is_chosen) {
+                return Err(with("a sub-workflow or error workflow", caller));
+            }
+            // Nobody calls it here, so the drill does.
+            triggers.extend(flow.nodes.iter().filter(|node| self.origin(node) == Origin::Caller));
+        }
+        let first = triggers.first().map(|node| printable(name(node)));
+        let is_follower = |node: &Value| {
+            followers
+                .iter()
+                .any(|(schedule, worker)| schedule == name(node) && worker.0 == workflow && !self.is_clock(worker))
+        };
+        triggers.retain(|node| count(&place(node)) > 0);
+        triggers.sort_by_key(|node| {
+            (
+                is_follower(node),
+                std::cmp::Reverse(count(&place(node))),
+                self.origin(node) != Origin::Sender,
+            )
+        });
+        let case = |(at, node): (usize, &&Value)| Case {
+            workflow,
+            trigger: name(node).to_owned(),
+            sweepers: self.sweepers(&place(node)),
+            reach: Vec::new(),
+            takes_event: at == 0,
+            may_be_sweeper: is_follower(node),
+        };
+        match first {
+            None => Err(NoCase::Unusable("it has no trigger, so nothing starts it".to_owned())),
+            Some(first) if triggers.is_empty() => Err(self.without_writes(workflow, &first)),
+            Some(_) => Ok(triggers.iter().enumerate().map(case).collect()),
+        }
+    }
+
+    /// Says why a workflow has no write, which is harmless only if all of its nodes are known.
+    fn without_writes(&self, workflow: usize, trigger: &str) -> NoCase {
+        let original = &self.given[workflow].source.flow.nodes;
+        let is_opaque = |node: &&Value| {
+            let is_missing = calls_workflow(node) && self.callee(workflow, node).is_none();
+            node["disabled"] != true
+                && !self.types.is_trigger(node)
+                && (!self.types.knows(node) || is_missing || self.types.writes(node))
+        };
+        let nothing = format!("nothing behind \"{trigger}\" writes to a service");
+        match original.iter().find(is_opaque) {
+            Some(node) => NoCase::Unusable(format!(
+                "{nothing} that ackdrop mocks, and it cannot see what \"{}\" does",
+                printable(name(node))
+            )),
+            None => NoCase::Skipped(format!("{nothing}, so nothing can happen twice")),
+        }
     }
 }
 
-/// Returns whether such a credential is for a server that the suite does not play.
-pub(super) fn needs_server(credentials: &[Value], name: &str) -> bool {
-    name != "smtp" && is_direct(credentials, name)
+/// Returns whether a node calls a stored workflow.
+pub(super) fn calls_workflow(node: &Value) -> bool {
+    let is_stored = node["parameters"]["source"]
+        .as_str()
+        .is_none_or(|source| source == "database");
+    matches!(short_kind(node), "executeWorkflow" | "toolWorkflow") && is_stored && node["disabled"] != true
 }

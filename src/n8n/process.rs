@@ -4,14 +4,21 @@ use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::Stdio;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use http::Method;
 use rustix::process::{Pid, Signal, kill_process_group};
+use serde_json::Value;
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep};
 
 use super::api::Api;
+use super::control::Control;
+use super::files::GivenWorkflow;
+use super::node_type::Catalog;
+use super::plan::Library;
 use super::{N8nError, Program};
 use crate::firewall::Firewall;
 
@@ -37,9 +44,22 @@ pub struct N8n {
     pub version: String,
     pub(super) variables: BTreeMap<String, String>,
     pub(super) program: Program,
+    pub(super) control: Control,
+    pub(super) catalog: Catalog,
+    /// The credentials that were made, by their type and the owner's data.
+    pub(super) credentials: tokio::sync::Mutex<BTreeMap<String, Value>>,
+    /// The ids of the active workflows.
+    pub(super) active: Mutex<Vec<String>>,
+    /// What the workflows read of the environment.
+    own: BTreeMap<String, String>,
+    firewall: Option<Arc<Firewall>>,
     folder: PathBuf,
-    child: Child,
-    group: Option<Pid>,
+    /// The ports of n8n and of its task broker.
+    ports: (u16, u16),
+    process: Mutex<Option<(Child, Pid)>>,
+    kills: AtomicUsize,
+    /// The id of the last execution of the runs that are over.
+    last_execution: AtomicU64,
 }
 
 impl N8n {
@@ -58,16 +78,102 @@ impl N8n {
 
     /// Starts n8n behind a firewall, if there is one.
     pub(crate) async fn start_behind(
-        firewall: Option<&Firewall>,
+        firewall: Option<Arc<Firewall>>,
         program: Program,
         variables: BTreeMap<String, String>,
         own: BTreeMap<String, String>,
     ) -> Result<Self, N8nError> {
-        let failed = |why: &dyn std::fmt::Display| N8nError::N8n(format!("n8n did not start: {why}"));
+        let control = Control::start().await.map_err(|error| failed(&error))?;
         let folder = std::env::temp_dir().join(format!("ackdrop-n8n.{:016x}", fastrand::u64(..)));
         std::fs::create_dir_all(&folder).map_err(|error| failed(&error))?;
-        let log = std::fs::File::create(folder.join("log")).map_err(|error| failed(&error))?;
-        let (port, broker) = (free_port(), free_port());
+        let ports = (free_port(), free_port());
+        let mut n8n = Self {
+            api: Api::new(format!("http://127.0.0.1:{}", ports.0)),
+            version: String::new(),
+            variables,
+            program,
+            control,
+            catalog: Catalog::default(),
+            credentials: tokio::sync::Mutex::default(),
+            active: Mutex::default(),
+            own,
+            firewall,
+            folder,
+            ports,
+            process: Mutex::default(),
+            kills: AtomicUsize::default(),
+            last_execution: AtomicU64::default(),
+        };
+        n8n.revive().await?;
+        n8n.api.log_in().await?;
+        let settings = n8n.api.call(Method::GET, "/rest/settings", None).await?;
+        settings["versionCli"]
+            .as_str()
+            .unwrap_or("of an unknown version")
+            .clone_into(&mut n8n.version);
+        n8n.catalog = Catalog::read(&n8n.api).await?;
+        Ok(n8n)
+    }
+
+    /// Kills n8n and its task runner at once, as a crash does.
+    pub(super) fn kill(&self) {
+        self.kills.fetch_add(1, Ordering::SeqCst);
+        // The id stays that of the group while its guard runs, also after n8n has ended.
+        if let Some((_, group)) = self.process().take() {
+            // An error means that all of them have ended.
+            let _ = kill_process_group(group, Signal::KILL);
+        }
+    }
+
+    /// Returns a number that changes with each kill.
+    pub(super) fn kills(&self) -> usize {
+        self.kills.load(Ordering::SeqCst)
+    }
+
+    pub(super) fn last_execution(&self) -> u64 {
+        self.last_execution.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn note_execution(&self, id: u64) {
+        self.last_execution.fetch_max(id, Ordering::Relaxed);
+    }
+
+    /// Plans the drills of these workflows.
+    pub(crate) fn library(&self, given: Vec<GivenWorkflow>) -> Library {
+        Library::new(given, &self.catalog, &self.version)
+    }
+
+    /// Starts n8n with its database as it is, unless it runs.
+    pub(super) async fn revive(&self) -> Result<(), N8nError> {
+        if self.is_running() {
+            return Ok(());
+        }
+        self.kill();
+        // With this file, n8n pauses for ten seconds.
+        let _ = std::fs::remove_file(self.folder.join(".n8n/crash.journal"));
+        let child = self.spawn().map_err(|error| failed(&error))?;
+        let group = child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
+        *self.process() = group.map(|group| (child, group));
+        self.wait().await
+    }
+
+    fn process(&self) -> MutexGuard<'_, Option<(Child, Pid)>> {
+        self.process.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn is_running(&self) -> bool {
+        (self.process().as_mut()).is_some_and(|(child, _)| matches!(child.try_wait(), Ok(None)))
+    }
+
+    fn spawn(&self) -> std::io::Result<Child> {
+        let Self {
+            program,
+            variables,
+            folder,
+            ports: (port, broker),
+            ..
+        } = self;
+        let log = std::fs::File::create(folder.join("log"))?;
         let home = folder.display().to_string();
         let path = std::env::join_paths(
             std::iter::once(program.folder.clone())
@@ -81,8 +187,8 @@ impl N8n {
         // Nothing of this machine's environment is given to a stranger's workflow.
         command
             .env_clear()
-            .envs(own)
-            .env("PATH", path.map_err(|error| failed(&error))?);
+            .envs(&self.own)
+            .env("PATH", path.map_err(std::io::Error::other)?);
         let settings = SETTINGS.lines().filter_map(|line| line.split_once('='));
         command.envs(settings.filter(|(name, _)| name.starts_with("N8N_") && !name.contains("INSTANCE_OWNER")));
         for name in ["HTTP_PROXY", "HTTPS_PROXY", "NODE_EXTRA_CA_CERTS", "ACKDROP_URL"] {
@@ -105,8 +211,11 @@ impl N8n {
             ("N8N_HOST", "127.0.0.1"),
             ("N8N_PORT", &port.to_string()),
             ("N8N_RUNNERS_BROKER_PORT", &broker.to_string()),
-            // Only n8n's own two ports are called directly. All else on this machine is refused by the suite.
-            ("NO_PROXY", &format!("127.0.0.1:{port},127.0.0.1:{broker}")),
+            // Only n8n's own two ports and the drill's are called directly. All else on this machine is refused by the suite.
+            (
+                "NO_PROXY",
+                &format!("127.0.0.1:{port},127.0.0.1:{broker},127.0.0.1:{}", self.control.port),
+            ),
             ("NODE_USE_ENV_PROXY", "1"),
             ("NODE_FUNCTION_ALLOW_BUILTIN", "crypto,util,url,querystring,path,buffer"),
             (
@@ -114,40 +223,23 @@ impl N8n {
                 r#"["n8n-nodes-base.executeCommand", "n8n-nodes-base.localFileTrigger"]"#,
             ),
             ("N8N_LOG_LEVEL", "warn"),
+            // These make activating and executing faster, and change no result.
+            ("N8N_USE_WORKFLOW_PUBLICATION_SERVICE", "false"),
+            ("N8N_EXPRESSION_ENGINE_COMPILE_CACHE", "true"),
+            ("N8N_EXPRESSION_ENGINE_LAZY_ACQUIRE", "true"),
         ]);
-        command.current_dir(&folder).process_group(0).stdin(Stdio::piped());
-        command
-            .stderr(log.try_clone().map_err(|error| failed(&error))?)
-            .stdout(log);
-        let child = match firewall {
+        command.current_dir(folder).process_group(0).stdin(Stdio::piped());
+        command.stderr(log.try_clone()?).stdout(log);
+        match &self.firewall {
             Some(firewall) => firewall.spawn(command),
             None => command.spawn(),
-        };
-        let child = child.map_err(|error| failed(&error))?;
-        let mut n8n = Self {
-            api: Api::new(format!("http://127.0.0.1:{port}")),
-            version: String::new(),
-            variables,
-            program,
-            folder,
-            group: child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw),
-            child,
-        };
-        n8n.wait().await?;
-        n8n.api.log_in().await?;
-        let settings = n8n.api.call(Method::GET, "/rest/settings", None).await?;
-        settings["versionCli"]
-            .as_str()
-            .unwrap_or("of an unknown version")
-            .clone_into(&mut n8n.version);
-        Ok(n8n)
+        }
     }
 
-    async fn wait(&mut self) -> Result<(), N8nError> {
+    async fn wait(&self) -> Result<(), N8nError> {
         let limit = Instant::now() + START;
         while !self.api.is_ready().await {
-            let ended = self.child.try_wait().ok().flatten();
-            if ended.is_some() || Instant::now() > limit {
+            if !self.is_running() || Instant::now() > limit {
                 let log = std::fs::read_to_string(self.folder.join("log")).unwrap_or_default();
                 let last: Vec<&str> = log.trim().lines().rev().take(5).collect();
                 let last = last.into_iter().rev().collect::<Vec<_>>().join("\n");
@@ -161,13 +253,13 @@ impl N8n {
 
 impl Drop for N8n {
     fn drop(&mut self) {
-        // The id stays that of the group while its guard runs, also after n8n has ended.
-        if let Some(group) = self.group {
-            // An error means that all of them have ended.
-            let _ = kill_process_group(group, Signal::KILL);
-        }
+        self.kill();
         let _ = std::fs::remove_dir_all(&self.folder);
     }
+}
+
+fn failed(why: &dyn std::fmt::Display) -> N8nError {
+    N8nError::N8n(format!("n8n did not start: {why}"))
 }
 
 /// Finds a port below those that the system gives to clients: one of them could be taken before n8n has come up.

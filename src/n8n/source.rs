@@ -6,15 +6,12 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::event::item;
-use super::flow::{Flow, short_kind};
-use super::google::seeds;
+use super::event::{RUN_NUMBER, item};
+use super::flow::Flow;
 use super::mending::call_tools;
 use super::{N8nError, file};
 use crate::input;
 
-/// What stands for `{run}` in an event where JSON needs a number.
-pub(super) const RUN_NUMBER: &str = "730194726";
 /// How the names of n8n's own settings begin.
 const N8N_SETTINGS: [&str; 10] = [
     "N8N_",
@@ -36,7 +33,7 @@ pub struct WorkflowSource {
     pub(super) name: String,
     pub(super) flow: Flow,
     /// The headers of the event, for a webhook.
-    pub(super) headers: Vec<(String, String)>,
+    pub(crate) headers: Vec<(String, String)>,
     /// The event for its trigger, as JSON with `{run}`. Without one, it is made from what the workflow reads.
     pub event: Option<Value>,
     /// The owner's credentials, as `n8n export:credentials --decrypted` writes them.
@@ -57,13 +54,14 @@ impl WorkflowSource {
     /// Fails if the file cannot be read, or is no workflow.
     pub fn read(file: &Path) -> Result<Self, N8nError> {
         let text = input::read_file(file, input::LARGEST_MIB).map_err(|error| N8nError::File(error.to_string()))?;
-        Self::parse(input::name(file), &text, None)
+        let name = input::name(file);
+        let flow = file::read(&text).map_err(|why| N8nError::File(format!("{name}: {why}")))?;
+        Ok(Self::new(name, flow))
     }
 
-    /// Reads the text of a workflow file. Of several workflows, `chosen` is the name or the id of one.
-    pub(crate) fn parse(name: String, text: &str, chosen: Option<&str>) -> Result<Self, N8nError> {
-        Ok(Self {
-            flow: file::read(text, chosen).map_err(|why| N8nError::File(format!("{name}: {why}")))?,
+    pub(super) fn new(name: String, flow: Flow) -> Self {
+        Self {
+            flow,
             name,
             headers: Vec::new(),
             event: None,
@@ -71,27 +69,7 @@ impl WorkflowSource {
             mends: true,
             timeout: Duration::from_secs(120),
             has_own_suite: false,
-        })
-    }
-
-    /// Sets the event. `{run}` may also stand outside of quotes, as a number or a part of one.
-    pub(crate) fn set_event(&mut self, json: &str) -> Result<(), N8nError> {
-        let event = serde_json::from_str(json).or_else(|_| serde_json::from_str(&json.replace("{run}", RUN_NUMBER)));
-        let why = |error| N8nError::File(format!("the event of a workflow file must be JSON: {error}"));
-        self.event = Some(event.map_err(why)?);
-        Ok(())
-    }
-
-    /// Sets the headers of the event. Fails if no node could receive them.
-    pub(crate) fn set_headers(&mut self, headers: Vec<(String, String)>) -> Result<(), N8nError> {
-        if !headers.is_empty() && !self.flow.nodes.iter().any(|node| short_kind(node) == "webhook") {
-            return Err(N8nError::File(format!(
-                "{}: -H is for a Webhook node, and it has none",
-                self.name
-            )));
         }
-        self.headers = headers;
-        Ok(())
     }
 
     /// Returns the variables that n8n must have for this workflow. What the owner's credentials name is taken from the environment, and what
@@ -125,13 +103,23 @@ impl WorkflowSource {
     }
 }
 
+/// Reads an event. `{run}` may also stand outside of quotes, as a number or a part of one.
+pub(crate) fn parse_event(json: &str) -> Result<Value, N8nError> {
+    let event = serde_json::from_str(json).or_else(|_| serde_json::from_str(&json.replace("{run}", RUN_NUMBER)));
+    event.map_err(|error| N8nError::File(format!("the event of a workflow file must be JSON: {error}")))
+}
+
 /// Does all that is done with a file without an n8n, for the fuzzer.
 pub(crate) fn fuzz(bytes: &[u8]) {
-    let text = input::decode(bytes).unwrap_or_default();
-    let Ok(mut source) = WorkflowSource::parse(String::new(), &text, None) else {
+    let Ok(flow) = file::read(&input::decode(bytes).unwrap_or_default()) else {
         return;
     };
-    drop((source.variables(), seeds(&source.flow), call_tools(&mut source.flow)));
+    let mut source = WorkflowSource::new(String::new(), flow);
+    drop((
+        source.variables(),
+        super::seeds::of_file(&source.flow),
+        call_tools(&mut source.flow),
+    ));
     let firsts = source.flow.firsts();
     for first in &firsts {
         drop((source.flow.from(first), item(&source.flow, first, &|_| true)));

@@ -41,7 +41,14 @@ pub(in super::super) fn put(
     id: &str,
     fields: &Map<String, Value>,
 ) -> Result<PutResult, Vec<InvalidField>> {
-    let mail = compose(fields, "sender@example.com", Some(ME))?;
+    let mut fields = fields.clone();
+    let labels = fields.shift_remove("labelIds").map(|given| {
+        let why = "must be a list of the ids of labels, such as [\"INBOX\", \"UNREAD\"]";
+        serde_json::from_value::<Vec<String>>(given.clone())
+            .map_err(|_| vec![InvalidField::new("labelIds", &given, why)])
+    });
+    let labels = labels.transpose()?;
+    let mail = compose(&fields, "sender@example.com", Some(ME))?;
     let mut head = format!("Date: {}\r\n", tx.now().format(&Rfc2822).unwrap_or_default());
     // Each mail that is made from the template gets a Message-ID of its own.
     if id != TEMPLATE {
@@ -52,6 +59,9 @@ pub(in super::super) fn put(
     let mut message = Message::new(tx, ME, &incoming, Some(id), "UNREAD");
     message.id = id.into();
     message.labels.push("INBOX".to_owned());
+    if let Some(labels) = labels {
+        message.labels = labels;
+    }
     Ok(PutResult {
         new: tx.get::<Message>(id).is_none(),
         shown: tx.put(message).json(false),

@@ -71,27 +71,56 @@ pub(in crate::cli) fn check_folder(file: &Path) -> io::Result<()> {
 
 /// Renders test cases as one suite.
 pub(in crate::cli) fn render(suite: &str, cases: &[Case], seconds: &str) -> String {
+    render_all(&[(suite, cases)], seconds)
+}
+
+/// Renders suites, each with its name.
+pub(in crate::cli) fn render_all(suites: &[(&str, &[Case])], seconds: &str) -> String {
+    let mut xml = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
+    let all = suites.iter().flat_map(|(_, cases)| *cases);
+    let _ = writeln!(xml, "<testsuites name=\"ackdrop\" {}>", counts(&all, seconds));
+    for (suite, cases) in suites {
+        let _ = writeln!(
+            xml,
+            "  <testsuite name=\"{}\" {}>",
+            escape(suite),
+            counts(&cases.iter(), seconds)
+        );
+        // Some CI servers tell test cases apart by their class, and not by their suite.
+        write_cases(
+            if suites.len() > 1 { suite } else { "ackdrop" },
+            cases,
+            seconds,
+            &mut xml,
+        );
+        xml.push_str("  </testsuite>\n");
+    }
+    xml + "</testsuites>\n"
+}
+
+fn counts<'c>(cases: &(impl Iterator<Item = &'c Case> + Clone), seconds: &str) -> String {
     let count = |element| {
         cases
-            .iter()
+            .clone()
             .filter(|c| c.wrong.as_ref().is_some_and(|w| w.0 == element))
             .count()
     };
-    let counts = format!(
+    format!(
         r#"tests="{}" failures="{}" errors="{}" skipped="{}" time="{}""#,
-        cases.len(),
+        cases.clone().count(),
         count("failure"),
         count("error"),
         count("skipped"),
         escape(seconds)
-    );
-    let mut xml = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
-    let _ = writeln!(xml, "<testsuites name=\"ackdrop\" {counts}>");
-    let _ = writeln!(xml, "  <testsuite name=\"{}\" {counts}>", escape(suite));
+    )
+}
+
+fn write_cases(class: &str, cases: &[Case], seconds: &str, xml: &mut String) {
     for Case { name, wrong } in cases {
         let _ = write!(
             xml,
-            r#"    <testcase classname="ackdrop" name="{}" time="{}""#,
+            r#"    <testcase classname="{}" name="{}" time="{}""#,
+            escape(class),
             escape(name),
             escape(seconds)
         );
@@ -106,8 +135,6 @@ pub(in crate::cli) fn render(suite: &str, cases: &[Case], seconds: &str) -> Stri
             }
         }
     }
-    xml.push_str("  </testsuite>\n</testsuites>\n");
-    xml
 }
 
 /// Escapes a text for XML, attributes included. Characters that XML 1.0 does not allow are replaced.

@@ -19,11 +19,11 @@ use crate::ledger::secrets;
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Drill {
-    /// The URL that starts your workflow, such as an n8n webhook; or an n8n workflow file, `-` for standard input
+    /// The URL that starts your workflow, such as an n8n webhook; or n8n workflow files and folders, `-` for standard input
     #[arg(value_name = "URL|FILE", conflicts_with = "command")]
     pub(super) workflow: Option<String>,
     #[arg(hide = true)]
-    more: Vec<String>,
+    pub(super) more: Vec<String>,
     /// The body of the event; @FILE reads a file, and @- standard input
     #[arg(long, short, value_name = "BODY", requires = "workflow")]
     pub(super) data: Option<String>,
@@ -69,11 +69,11 @@ pub struct Drill {
     /// How long a call is held for its client to time out
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration)]
     pub(super) hold_limit: Duration,
-    /// What finishes jobs that were left unfinished, 'POST URL' or a command; it runs twice after each job
+    /// What finishes jobs that were left unfinished, 'POST URL', a command or an n8n workflow file; it runs twice after each job
     #[arg(long, value_name = "WHAT")]
     pub(super) sweep: Option<String>,
-    /// The body for --sweep 'POST URL'
-    #[arg(long, value_name = "BODY", requires = "sweep")]
+    /// The body for --sweep 'POST URL', or the event for a sweeper in a workflow file
+    #[arg(long, value_name = "BODY")]
     pub(super) sweep_data: Option<String>,
     /// A command that kills your worker, to see what it does after a crash
     #[arg(long, value_name = "COMMAND", conflicts_with = "demo")]
@@ -101,6 +101,9 @@ pub struct Drill {
     /// Write the report for a CI server
     #[arg(long, value_name = "FILE")]
     pub(super) junit: Option<PathBuf>,
+    /// Write a summary in Markdown, for a pull request
+    #[arg(long, value_name = "FILE")]
+    pub(super) markdown: Option<PathBuf>,
     #[command(flatten)]
     pub(super) target: SuiteTarget,
 }
@@ -113,6 +116,7 @@ Examples:
   ackdrop drill http://localhost:5678/webhook/order -d '{\"order\": \"{run}\", \"email\": \"b@example.com\"}'
   ackdrop drill -- python worker.py '{run}'
   ackdrop drill workflow.json
+  ackdrop drill workflows/ --junit drill.xml --markdown drill.md
 
 Each {run} in the URL, the body, a header or the command becomes a new number, so that every run is a new order.
 The drill uses the ackdrop at --url, else the one on port 8080, else one of its own. A command gets the variables of `ackdrop env`.
@@ -137,12 +141,18 @@ impl Drill {
             self.data.as_deref().and_then(|data| data.strip_prefix('@')),
             self.file.credentials.as_deref(),
         ];
-        if readers.iter().filter(|name| **name == Some(STDIN)).count() > 1 {
+        let more = self.more.iter().filter(|name| *name == STDIN).count();
+        if readers.iter().filter(|name| **name == Some(STDIN)).count() + more > 1 {
             return wrong("only one argument can read standard input".to_owned());
         }
+        let has_url = self.workflow.iter().chain(&self.more).any(|name| name.contains("://"));
+        let is_command = self
+            .workflow
+            .iter()
+            .all(|name| name != STDIN && !name.contains(['.', '/']) && !Path::new(name).exists());
         match (self.workflow.as_deref(), self.more.first()) {
-            (Some(first), Some(second)) => wrong(format!(
-                "`{}` follows `{}`, but a drill takes one URL or file at a time. A command stands behind --",
+            (Some(first), Some(second)) if has_url || is_command => wrong(format!(
+                "`{}` follows `{}`, but a drill takes one URL, or workflow files. A command stands behind --",
                 secrets::clean(second),
                 secrets::clean(first)
             )),
@@ -166,6 +176,19 @@ impl Drill {
         Some((method.parse().ok()?, url.trim())).filter(|_| url.starts_with("http"))
     }
 
+    /// Returns the sweeper's file, if it is an n8n workflow beside others.
+    pub(super) fn sweep_file(&self, target: Target<'_>) -> Option<&str> {
+        let is_workflow = |name: &&str| {
+            let path = Path::new(name);
+            path.extension().is_some_and(|end| end.eq_ignore_ascii_case("json"))
+                && (path.is_file() || !name.contains(' '))
+        };
+        self.sweep
+            .as_deref()
+            .filter(|_| matches!(target, Target::File(_)))
+            .filter(is_workflow)
+    }
+
     /// Returns whether the drill starts a process of the user's.
     pub(super) fn starts_processes(&self, target: Target<'_>) -> bool {
         let has_sweeper = self.sweep.is_some() && self.sweep_request().is_none();
@@ -183,9 +206,17 @@ impl Drill {
                 "it is for a URL",
             ),
             (
-                self.sweep_data.is_some() && self.sweep_request().is_none(),
+                self.sweep_data.is_some()
+                    && self.sweep.is_some()
+                    && self.sweep_request().is_none()
+                    && self.sweep_file(target).is_none(),
                 "--sweep-data",
                 "the sweeper is a command",
+            ),
+            (
+                self.sweep_data.is_some() && self.sweep.is_none() && !is_file,
+                "--sweep-data",
+                "there is no --sweep",
             ),
             (
                 is_serial && ![1, drill::JOBS].contains(&self.jobs),

@@ -1,117 +1,245 @@
-//! A drill of an n8n workflow file.
+//! The workflow files of a drill: their arguments, and how they are read.
 
+use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::arguments::Drill;
-use super::server::{ProcessSetup, UsedServer};
+use super::arguments::{Drill, Target};
 use super::triggers::body;
-use crate::cli::{CommandError, Console, env};
-use crate::drill::{Trigger, blocked_note, header_argument, quoted, quoted_without_secrets};
+use crate::cli::{CommandError, Console};
+use crate::drill::{Subject, header_argument, quoted, quoted_without_secrets};
 use crate::input;
 use crate::ledger::secrets;
-use crate::n8n::{self, N8n, N8nError, Workflow, WorkflowSource};
+use crate::n8n::{self, GivenWorkflow, N8nError, Shard, Unreadable};
 
 /// The arguments for workflow files.
 #[derive(Debug, clap::Args)]
 pub(super) struct FileOptions {
-    /// The workflow to drill, by name or id, if the file has several
+    /// Drill only this workflow, by name, id or file; the others can still be its sweepers and sub-workflows
     #[arg(id = "chosen", long = "workflow", value_name = "NAME", requires = "workflow")]
-    chosen: Option<String>,
+    pub(super) chosen: Option<String>,
+    /// Drill only the trigger node of this name
+    #[arg(long, value_name = "NODE", requires = "workflow")]
+    pub(super) trigger: Option<String>,
+    /// Choose the event so that it reaches this node, instead of the branch with most writes
+    #[arg(long, value_name = "NODE", requires = "workflow")]
+    pub(super) reach: Option<String>,
+    /// Drill only part K of N of the workflows, as one job of a CI matrix
+    #[arg(long, value_name = "K/N", requires = "workflow", conflicts_with = "chosen")]
+    shard: Option<Shard>,
     /// The version of n8n for a workflow file, instead of the n8n on the PATH or 2.41.1
     #[arg(long, value_name = "VERSION", requires = "workflow")]
-    n8n: Option<String>,
+    pub(super) n8n: Option<String>,
     /// Your credentials for databases, as `n8n export:credentials --decrypted` writes them; all others are dummies
     #[arg(long, value_name = "FILE", requires = "workflow")]
     pub(super) credentials: Option<String>,
-    /// Run a workflow file as it is, without stubbing anything to reach its writes
+    /// Run a workflow file with its own nodes, without stubbing anything to reach its writes
     #[arg(long, requires = "workflow")]
     no_mending: bool,
 }
 
 impl FileOptions {
-    /// Returns the flags that were given, each with its value.
-    fn flags(&self) -> impl Iterator<Item = (&'static str, Option<&str>)> {
-        let valued = [
-            ("--workflow", &self.chosen),
-            ("--credentials", &self.credentials),
-            ("--n8n", &self.n8n),
-        ];
-        let valued = valued
-            .into_iter()
-            .filter_map(|(flag, value)| Some((flag, Some(value.as_deref()?))));
-        valued.chain(self.no_mending.then_some(("--no-mending", None)))
-    }
-
+    /// Returns the flags that were given.
     pub(super) fn given(&self) -> impl Iterator<Item = &'static str> {
-        self.flags().map(|(flag, _)| flag)
+        let all = [
+            ("--workflow", self.chosen.is_some()),
+            ("--trigger", self.trigger.is_some()),
+            ("--reach", self.reach.is_some()),
+            ("--shard", self.shard.is_some()),
+            ("--credentials", self.credentials.is_some()),
+            ("--n8n", self.n8n.is_some()),
+            ("--no-mending", self.no_mending),
+        ];
+        all.into_iter().filter_map(|(flag, is_given)| is_given.then_some(flag))
     }
+}
+
+/// All that the arguments name.
+pub(super) struct Inputs {
+    pub(super) given: Vec<GivenWorkflow>,
+    /// The positions of those to drill.
+    pub(super) selected: Vec<usize>,
+    /// The files of a folder that are no workflows.
+    pub(super) others: Vec<(Subject, String)>,
+    pub(super) sweep_event: Option<Value>,
+    /// The arguments that each command to repeat a scenario has.
+    pub(super) arguments: Vec<String>,
 }
 
 impl Drill {
-    /// Reads and checks all files, and only then starts n8n with the workflow.
-    pub(super) async fn start_n8n(
-        &self,
-        file: &str,
-        server: &UsedServer,
-        setup: &ProcessSetup,
-        console: &mut Console<'_>,
-    ) -> Result<Trigger, CommandError> {
-        let (mut source, arguments) = self.source(file, console)?;
-        source.has_own_suite = server.own.is_some();
-        let program = n8n::find(self.file.n8n.as_deref(), &env::cache(), &mut |text| console.say(text)).await;
-        let program = program.map_err(usage)?;
-        console.say("Starting an n8n for this drill…");
-        let firewall = setup.firewall.as_deref();
-        let n8n = N8n::start_behind(firewall, program, setup.variables.clone(), source.variables()).await;
-        let prepared = Workflow::prepare(Arc::new(n8n.map_err(usage)?), source, server.client.clone()).await;
-        let workflow =
-            prepared.map_err(
-                |error| match firewall.and_then(|firewall| blocked_note(firewall.blocked().keys())) {
-                    Some(note) => usage(N8nError::File(format!("{error}\n{note}"))),
-                    None => usage(error),
-                },
-            )?;
-        for change in &workflow.changes {
-            console.say(&format!("  {change}"));
+    /// Reads and checks all files. One that is broken is an error only if it is the only one.
+    pub(super) fn inputs(&self, has_own_server: bool, console: &mut Console<'_>) -> Result<Inputs, CommandError> {
+        let (mut given, others) = self.read_workflows(console)?;
+        let sweeper = self.sweep_file(Target::File(""));
+        let candidates: Vec<usize> = (0..given.len()).filter(|at| !given[*at].is_sweeper).collect();
+        let selected = match (&self.file.chosen, self.file.shard) {
+            (Some(chosen), _) => vec![n8n::choose(&given, chosen).map_err(CommandError::Usage)?],
+            (None, Some(shard)) => shard
+                .select(&given)
+                .into_iter()
+                .filter(|at| candidates.contains(at))
+                .collect(),
+            (None, None) => candidates.clone(),
+        };
+        let is_needed = |at: &usize| given[*at].is_sweeper || (selected == [*at] && self.file.shard.is_none());
+        if let Some((at, defect)) = (0..given.len())
+            .filter(is_needed)
+            .find_map(|at| Some((at, given[at].defect.as_ref()?)))
+        {
+            return Err(CommandError::Usage(located(given[at].shown(), defect)));
         }
-        Ok(Trigger::Workflow {
-            event: workflow.event(),
-            workflow: Arc::new(workflow),
-            arguments,
+        if candidates.is_empty() {
+            let names: Vec<_> = self
+                .workflow
+                .iter()
+                .chain(&self.more)
+                .map(|name| input::name(Path::new(name)))
+                .collect();
+            return Err(CommandError::Usage(format!(
+                "{}: there is no n8n workflow to drill in it",
+                names.join(", ")
+            )));
+        }
+        let (event, headers) = (body(self.data.as_deref(), console)?, self.headers()?);
+        if !headers.is_empty() && !given.iter().any(GivenWorkflow::has_webhook) {
+            return Err(CommandError::Usage(format!(
+                "{}: -H is for a Webhook node, and it has none",
+                given[0].shown()
+            )));
+        }
+        let has_own_sweeper = self.sweep.is_none() || sweeper.is_some();
+        let sweep_event = if has_own_sweeper {
+            body(self.sweep_data.as_deref(), console)?
+        } else {
+            String::new()
+        };
+        let credentials = self.credentials(console)?;
+        let parsed = |json: &str| {
+            (!json.is_empty())
+                .then(|| n8n::parse_event(json))
+                .transpose()
+                .map_err(usage)
+        };
+        for GivenWorkflow { source, .. } in &mut given {
+            (source.mends, source.timeout, source.has_own_suite) =
+                (!self.file.no_mending, self.timeout, has_own_server);
+            (source.event, source.headers, source.credentials) =
+                (parsed(&event)?, headers.clone(), credentials.clone());
+        }
+        let events = [("-d", &event), ("--sweep-data", &sweep_event)]
+            .into_iter()
+            .filter(|(_, json)| !json.is_empty());
+        let valued = [
+            ("--sweep", sweeper),
+            ("--credentials", self.file.credentials.as_deref()),
+            ("--n8n", self.file.n8n.as_deref()),
+        ];
+        let arguments = (events.map(|(flag, json)| format!("{flag} {}", quoted_without_secrets(json))))
+            .chain(headers.iter().map(|(name, value)| header_argument(name, value)))
+            .chain(
+                valued
+                    .into_iter()
+                    .filter_map(|(flag, value)| Some(format!("{flag} {}", quoted(value?)))),
+            )
+            .chain(self.file.no_mending.then(|| "--no-mending".to_owned()));
+        Ok(Inputs {
+            given,
+            selected,
+            others,
+            sweep_event: parsed(&sweep_event)?,
+            arguments: arguments.collect(),
         })
     }
 
-    /// Returns the workflow with its event and credentials, and the arguments that name them.
-    fn source(&self, file: &str, console: &mut Console<'_>) -> Result<(WorkflowSource, String), CommandError> {
-        let text = console.read(file)?;
-        let mut source =
-            WorkflowSource::parse(input::name(Path::new(file)), &text, self.file.chosen.as_deref()).map_err(usage)?;
-        source.mends = !self.file.no_mending;
-        source.timeout = self.timeout;
-        let mut arguments = vec![quoted(file)];
-        let (event, headers) = (body(self.data.as_deref(), console)?, self.headers()?);
-        if !event.is_empty() {
-            source.set_event(&event).map_err(usage)?;
-            arguments.push(format!("-d {}", quoted_without_secrets(&event)));
+    #[expect(clippy::type_complexity, reason = "two lists")]
+    fn read_workflows(
+        &self,
+        console: &mut Console<'_>,
+    ) -> Result<(Vec<GivenWorkflow>, Vec<(Subject, String)>), CommandError> {
+        let sweeper = self.sweep_file(Target::File(""));
+        let mut files: Vec<(String, bool)> = sweeper.iter().map(|name| ((*name).to_owned(), true)).collect();
+        for name in self.workflow.iter().chain(&self.more) {
+            match Path::new(name).is_dir() {
+                true => files.extend(json_files(Path::new(name))?.into_iter().map(|file| (file, false))),
+                false => files.push((name.clone(), true)),
+            }
         }
-        arguments.extend(headers.iter().map(|(name, value)| header_argument(name, value)));
-        source.set_headers(headers).map_err(usage)?;
-        if let Some(file) = &self.file.credentials {
-            let failed = |why: String| CommandError::Usage(format!("{}: {why}", input::name(Path::new(file))));
-            source.credentials = credentials(&console.read(file)?).map_err(failed)?;
+        let mut seen = BTreeSet::new();
+        files.retain(|(name, _)| seen.insert(std::fs::canonicalize(name).unwrap_or_else(|_| name.into())));
+        let (mut given, mut others) = (Vec::new(), Vec::new());
+        for (file, is_named) in &files {
+            let shown = input::name(Path::new(file));
+            let text = console
+                .read(file)
+                .map_err(|error| Unreadable::Broken(error.to_string()));
+            match text.and_then(|text| GivenWorkflow::read(file, &shown, &text)) {
+                Ok(all) => given.extend(all),
+                Err(Unreadable::Other(why))
+                    if !is_named || (files.len() > 1 && Some(file) == self.file.credentials.as_ref()) =>
+                {
+                    others.push((
+                        Subject {
+                            file: shown,
+                            ..Subject::default()
+                        },
+                        why,
+                    ));
+                }
+                Err(Unreadable::Other(why) | Unreadable::Broken(why)) => {
+                    given.push(GivenWorkflow::broken(file, &shown, why))
+                }
+            }
         }
-        for (flag, value) in self.file.flags() {
-            arguments.extend([flag.to_owned()].into_iter().chain(value.map(quoted)));
-        }
-        Ok((source, arguments.join(" ")))
+        given
+            .iter_mut()
+            .for_each(|one| one.is_sweeper = Some(one.file.as_str()) == sweeper);
+        Ok((given, others))
+    }
+
+    fn credentials(&self, console: &mut Console<'_>) -> Result<Vec<Value>, CommandError> {
+        let Some(file) = &self.file.credentials else {
+            return Ok(Vec::new());
+        };
+        let failed = |why: String| CommandError::Usage(format!("{}: {why}", input::name(Path::new(file))));
+        credentials(&console.read(file)?).map_err(failed)
     }
 }
 
+/// Puts the name of a file before a reason that does not have it.
+pub(super) fn located(file: &str, why: &str) -> String {
+    if why.starts_with("cannot read ") {
+        why.to_owned()
+    } else {
+        format!("{file}: {why}")
+    }
+}
+
+/// Returns the JSON files in a folder and below it, by name. Hidden folders, `node_modules` and links to folders are left out.
+fn json_files(folder: &Path) -> Result<Vec<String>, CommandError> {
+    let unreadable = |error| CommandError::Usage(format!("cannot read {}: {error}", input::name(folder)));
+    let mut entries = std::fs::read_dir(folder)
+        .and_then(Iterator::collect::<Result<Vec<_>, _>>)
+        .map_err(unreadable)?;
+    entries
+        .retain(|entry| entry.file_name() != "node_modules" && !entry.file_name().to_string_lossy().starts_with('.'));
+    entries.sort_by_key(std::fs::DirEntry::file_name);
+    let mut files = Vec::new();
+    for entry in entries {
+        let path = entry.path();
+        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+            files.extend(json_files(&path)?);
+        } else if path.extension().is_some_and(|end| end.eq_ignore_ascii_case("json"))
+            && (path.is_file() || !path.exists())
+        {
+            files.push(path.to_string_lossy().into_owned());
+        }
+    }
+    Ok(files)
+}
+
 #[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
-fn usage(error: N8nError) -> CommandError {
+pub(super) fn usage(error: N8nError) -> CommandError {
     CommandError::Usage(secrets::clean(&error.to_string()).into_owned())
 }
 

@@ -19,7 +19,7 @@ impl Drill {
         console: &mut Console<'_>,
     ) -> Result<Trigger, CommandError> {
         let (url, body) = match (target, &server.own) {
-            (Target::File(name), _) => return self.start_n8n(name, server, setup, console).await,
+            (Target::File(_), _) => unreachable!("each workflow of a file has a trigger of its own"),
             (Target::Url(url), _) => (url.to_owned(), body(self.data.as_deref(), console)?),
             (Target::Demo, Some(suite)) => {
                 let url = worker::start(suite.addresses()).await?;

@@ -17,16 +17,25 @@ const TIMELINE_BUDGET: usize = 600 << 10;
 
 /// Renders a report as HTML.
 pub(crate) fn html(outcome: &DrillOutcome) -> String {
-    let title = escaped(&sentence(outcome));
+    document(&sentence(outcome), &outcome.date, &main(outcome))
+}
+
+/// Returns a page with these `main` elements.
+pub(super) fn document(title: &str, date: &str, content: &str) -> String {
+    let (title, style, version) = (escaped(title), include_str!("report.css"), env!("CARGO_PKG_VERSION"));
+    format!(
+        "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>{title}</title>\n<style>\n{style}</style>\n<header><b>ackdrop</b><span>{date}</span></header>\n{content}<footer>Made by ackdrop {version}, which mocks the services and counts what really reaches them.</footer>\n</html>\n"
+    )
+}
+
+pub(super) fn main(outcome: &DrillOutcome) -> String {
     let headline = too_often(outcome).into_iter().map(|text| escaped(&text));
-    let headline = headline.fold(title.clone(), |headline, text| {
+    let headline = headline.fold(escaped(&sentence(outcome)), |headline, text| {
         headline.replace(&text, &format!("<em>{text}</em>"))
     });
     let mut page = format!(
-        "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>{title}</title>\n<style>\n{}</style>\n<header><b>ackdrop</b><span>{}</span></header>\n<main data-verdict=\"{}\">\n<h1>{headline}</h1>\n",
-        include_str!("report.css"),
-        outcome.date,
-        outcome.verdict().name(),
+        "<main data-verdict=\"{}\">\n<h1>{headline}</h1>\n",
+        outcome.verdict().name()
     );
     let mut linked = write_table(outcome, &mut page);
     let findings = findings(outcome);
@@ -53,10 +62,7 @@ pub(crate) fn html(outcome: &DrillOutcome) -> String {
     }
     linked.splice(0..0, findings.iter().map(|finding| finding.scenarios[0]));
     write_scenarios(outcome, &linked, &mut page);
-    let version = env!("CARGO_PKG_VERSION");
-    page + &format!(
-        "</main>\n<footer>Made by ackdrop {version}, which mocks the services and counts what really reaches them.</footer>\n</html>\n"
-    )
+    page + "</main>\n"
 }
 
 /// Writes the table, and returns the scenarios that it links to.

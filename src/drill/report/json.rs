@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::summary::{assumptions, extras, note, omissions, remarks, sentence, too_often};
+use super::summary::{assumptions, extras, note, omissions, remarks, sentence, too_often, warnings};
 use super::table::{TableCell, table};
 use crate::drill::cause::evidence;
 use crate::drill::doubt::Doubt;
@@ -65,6 +65,10 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
         let changes = changes.map(
             |change| json!({"node": change.node, "text": change.to_string(), "may_be_guard": change.may_be_guard()}),
         );
+        let warnings = warnings(outcome).into_iter();
+        shown["warnings"] = warnings
+            .map(|(text, found)| json!({"text": text, "scenarios": names(&found)}))
+            .collect();
         shown["n8n"] = json!({"version": n8n.version, "changes": changes.collect::<Vec<_>>()});
     }
     shown

@@ -1,9 +1,11 @@
-//! The forms of a drill's outcome: text, HTML, JSON, a badge, and test cases for CI. `summary` and `table` have what they share.
+//! The forms of a drill's outcome: text, HTML, JSON, Markdown, a badge, and test cases for CI. `summary` and `table` have what they share.
 
 mod badge;
 mod cases;
 mod html;
 mod json;
+mod markdown;
+pub(crate) mod set;
 pub(super) mod summary;
 mod table;
 mod text;
@@ -13,6 +15,7 @@ pub(crate) use self::badge::badge;
 pub(crate) use self::cases::test_cases;
 pub(crate) use self::html::html;
 pub(crate) use self::json::json;
+pub(crate) use self::markdown::markdown;
 pub(crate) use self::summary::note;
 pub(crate) use self::text::text;
 

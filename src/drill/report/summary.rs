@@ -8,11 +8,12 @@ use crate::drill::network;
 use crate::drill::options::duration_text;
 use crate::drill::outcome::{DrillOutcome, ScenarioResult};
 use crate::drill::run::Trouble;
-use crate::drill::scenario::{Injection, ScenarioName};
+use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
 use crate::drill::unmodelled::OpenCalls;
 use crate::drill::verdict::{Loss, Verdict};
 use crate::ledger::Outcome;
 use crate::ledger::summary::Category;
+use crate::terminal::printable;
 
 /// Returns what can happen too often to one event, the worst first: `charged twice`, `emailed three times`.
 pub(in crate::drill) fn too_often(outcome: &DrillOutcome) -> Vec<String> {
@@ -77,6 +78,7 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
         (Some(Doubt::Blocked(_)), _) => "a call was blocked",
         (Some(Doubt::Unmodelled(_)), _) => "a call is not modelled",
         (Some(Doubt::NoMatch(_)), _) => "an update matches nothing",
+        (Some(Doubt::Replaced(_)), _) => "depends on a replaced node",
         (Some(Doubt::Stopped), _) => "stopped",
         (Some(Doubt::Recalculated(_)), _) => "ends with another value",
         (Some(Doubt::Trouble(Trouble::Timeout(_))), _) => "did not end",
@@ -120,7 +122,56 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
         ("Blocked", network::named(outcome.direct.blocked.keys())),
         ("Network", outcome.direct.note.clone()),
     ];
-    all.into_iter().filter(|(_, text)| !text.is_empty()).collect()
+    let warnings = warnings(outcome).into_iter().map(|(text, _)| ("Warning", text));
+    let copy = outcome.insight.iter().flat_map(|insight| insight.remarks());
+    let all = warnings
+        .chain(idle_sweeper(outcome).map(|text| ("Sweeper", text)))
+        .chain(all)
+        .chain(copy);
+    all.filter(|(_, text)| !text.is_empty()).collect()
+}
+
+/// Returns what would repeat through a person or a trigger that misfires, each with the scenarios that show it.
+pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>)> {
+    let starter = outcome.insight.as_ref().map_or("", |insight| insight.starter());
+    let condition = |result: &ScenarioResult| match result.name.scenario.redelivery {
+        Redelivery::ManualRetry => "a person presses Retry after a lost response".to_owned(),
+        Redelivery::Concurrent => "two executions overlap".to_owned(),
+        _ => format!("{starter} twice"),
+    };
+    let warning = |wanted: String| {
+        let results = || outcome.warnings.iter().filter(|result| condition(result) == wanted);
+        let repeated = results().flat_map(|result| {
+            result.judgement.duplicates.iter().map(|duplicate| {
+                let name = name_of(outcome, result, duplicate);
+                let node = name.node().map(|node| format!(" (\"{}\")", printable(&node)));
+                name.phrase() + &node.unwrap_or_default()
+            })
+        });
+        (
+            format!("If {wanted}, n8n repeats {}.", and(&distinct(repeated))),
+            results().map(|result| result.name).collect(),
+        )
+    };
+    distinct(outcome.warnings.iter().map(condition))
+        .into_iter()
+        .map(warning)
+        .collect()
+}
+
+fn idle_sweeper(outcome: &DrillOutcome) -> Option<String> {
+    let names: Vec<_> = outcome
+        .insight
+        .as_ref()?
+        .sweepers()
+        .map(|name| format!("\"{}\"", printable(name)))
+        .collect();
+    (!names.is_empty() && !outcome.has_swept()).then(|| {
+        format!(
+            "{} ran after each job, and did nothing that a mock saw. Its age limit may exceed the watch: set it to 0 for the drill, in the file or with --sweep-data.",
+            and(&names)
+        )
+    })
 }
 
 /// Returns the effects that the baseline lacks, each with the scenarios that had it.
@@ -185,6 +236,7 @@ fn tried(outcome: &DrillOutcome) -> String {
     let (calls, done, _) = outcome.progress();
     let watched = match outcome.quiet {
         Some(quiet) => format!("Watched until no call had come for {}", duration_text(quiet)),
+        None if outcome.insight.is_some() => "Watched until all executions had ended".to_owned(),
         None => "Watched until the command's processes had ended".to_owned(),
     };
     format!(
@@ -209,6 +261,8 @@ pub(super) fn omissions(outcome: &DrillOutcome) -> Vec<String> {
     let limit = duration_text(outcome.hold_limit);
     let pending: Vec<_> = outcome.pending.iter().map(ToString::to_string).collect();
     let more = [
+        (!outcome.unreached.is_empty())
+            .then(|| format!("{} (no event reached it; --reach NODE tries)", and(&outcome.unreached))),
         any(&|result| result.run.failed.len() >= OTHER_KEY_TRIES)
             .then(|| format!("an outage of more than {OTHER_KEY_TRIES} tries")),
         (!pending.is_empty()).then(|| format!("{} (the drill ended early)", and(&pending))),
@@ -229,7 +283,7 @@ pub(super) fn omissions(outcome: &DrillOutcome) -> Vec<String> {
 pub(super) fn n8n(outcome: &DrillOutcome) -> Option<(String, Vec<(String, bool)>)> {
     let n8n = outcome.n8n.as_ref()?;
     let how = if n8n.changes.is_empty() {
-        "as it is"
+        "with its own nodes"
     } else {
         "with these changes"
     };

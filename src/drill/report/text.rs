@@ -16,17 +16,8 @@ const WIDTH: usize = 100;
 
 /// Renders a report as text, with colours if wanted.
 pub(crate) fn text(outcome: &DrillOutcome, color: bool) -> String {
-    let paint = |text: &str, code: &str| {
-        if color {
-            format!("\u{1b}[{code}m{text}\u{1b}[0m")
-        } else {
-            text.to_owned()
-        }
-    };
-    let headline = |verdict: Verdict, text: &str| {
-        let (mark, code) = mark(verdict);
-        format!("{} {}\n", paint(mark, code), paint(&wrapped(text, 2), "1"))
-    };
+    let paint = |text: &str, code: &str| painted(text, code, color);
+    let headline = |verdict: Verdict, text: &str| headline(verdict, text, color);
     let mut out = headline(outcome.verdict(), &sentence(outcome));
     let table = table(outcome);
     if !table.columns.is_empty() && !table.rows.is_empty() {
@@ -63,8 +54,25 @@ pub(crate) fn text(outcome: &DrillOutcome, color: bool) -> String {
     out
 }
 
+fn painted(text: &str, code: &str, color: bool) -> String {
+    if color {
+        format!("\u{1b}[{code}m{text}\u{1b}[0m")
+    } else {
+        text.to_owned()
+    }
+}
+
+pub(super) fn headline(verdict: Verdict, text: &str, color: bool) -> String {
+    let (mark, code) = mark(verdict);
+    format!(
+        "{} {}\n",
+        painted(mark, code, color),
+        painted(&wrapped(text, 2), "1", color)
+    )
+}
+
 /// Returns the sign of a verdict and its colour. Only a safe drill gets a tick.
-fn mark(verdict: Verdict) -> (&'static str, &'static str) {
+pub(super) fn mark(verdict: Verdict) -> (&'static str, &'static str) {
     match verdict {
         Verdict::Duplicate => ("✗", "1;31"),
         Verdict::Inconclusive => ("?", "1;33"),
@@ -121,7 +129,7 @@ fn write_table(table: &Table, paint: &dyn Fn(&str, &str) -> String, out: &mut St
 }
 
 /// Breaks a text into lines that follow an indent. A word that is longer than a line is broken too.
-fn wrapped(text: &str, indent: usize) -> String {
+pub(super) fn wrapped(text: &str, indent: usize) -> String {
     let width = WIDTH - indent;
     let mut lines = vec![String::new()];
     for word in printable(&text.replace('\n', " ")).split(' ') {

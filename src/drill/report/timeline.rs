@@ -124,6 +124,7 @@ fn write_try(outcome: &DrillOutcome, result: &ScenarioResult, one: &Try, page: &
             format!("The job failed ({end}), so the same {event} came again.")
         }
         TryReason::Sweep => "The sweeper ran.".to_owned(),
+        TryReason::NextTick => "The schedule fired again.".to_owned(),
         _ => format!("The same {event} came again."),
     };
     let _ = writeln!(page, "<p class=\"event\">{}</p>", escaped(&text));

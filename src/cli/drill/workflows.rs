@@ -1,0 +1,302 @@
+//! Drills each trigger of each workflow file in one n8n.
+
+use std::sync::Arc;
+
+use super::arguments::Drill;
+use super::file::{Inputs, located, usage};
+use super::run_drill;
+use super::server::{ProcessSetup, UsedServer};
+use crate::cli::serve::Signals;
+use crate::cli::{CommandError, Console, env};
+use crate::drill::{DrillOptions, DrillOutcome, DrillSet, Subject, Trigger, Verdict, blocked_note, quoted};
+use crate::ledger::secrets;
+use crate::n8n::{self, Case, GivenWorkflow, Library, N8n, NoCase, Workflow};
+use crate::terminal::{printable, printable_lines};
+
+/// The most further branches of one trigger that get an event of their own.
+const MAX_BRANCHES: usize = 6;
+const NOT_TRIED: &str = "the drill was stopped before this workflow was done";
+
+/// The drills of one command.
+struct Series<'s, 'c> {
+    drill: &'s Drill,
+    server: &'s UsedServer,
+    setup: &'s ProcessSetup,
+    options: &'s dyn Fn(Trigger) -> DrillOptions,
+    signals: &'s mut Signals,
+    console: &'s mut Console<'c>,
+    n8n: Arc<N8n>,
+    library: &'s Library,
+    arguments: Vec<String>,
+    set: DrillSet,
+    is_stopped: bool,
+}
+
+/// A drill, with the writes that it did not reach.
+type Drilled = (DrillOutcome, Vec<(String, bool)>);
+
+impl Drill {
+    /// Reads all files, and only then starts n8n. Returns nothing if a signal came before the first drill.
+    pub(super) async fn drill_files(
+        &self,
+        server: &UsedServer,
+        setup: &ProcessSetup,
+        options: &dyn Fn(Trigger) -> DrillOptions,
+        signals: &mut Signals,
+        console: &mut Console<'_>,
+    ) -> Result<Option<DrillSet>, CommandError> {
+        let Inputs {
+            given,
+            mut selected,
+            others,
+            sweep_event,
+            arguments,
+        } = self.inputs(server.own.is_some(), console)?;
+        let (mut set, is_alone) = (
+            DrillSet::default(),
+            given.iter().filter(|one| !one.is_sweeper).count() == 1,
+        );
+        set.skipped = others;
+        selected.retain(|at| {
+            let defect = given[*at]
+                .defect
+                .as_ref()
+                .map(|defect| located(given[*at].shown(), defect));
+            defect
+                .map(|why| set.add(subject(&given[*at], None), DrillOutcome::of_failure(&why)))
+                .is_none()
+        });
+        if selected.is_empty() {
+            return Ok(Some(set));
+        }
+        let n8n = tokio::select! {
+            n8n = self.start_n8n(&given, setup, console) => Arc::new(n8n?),
+            () = signals.next() => return Ok(None),
+        };
+        let mut library = n8n.library(given);
+        library.sweep_event = sweep_event;
+        let library = &library;
+        let mut series = Series {
+            drill: self,
+            server,
+            setup,
+            options,
+            signals,
+            console,
+            n8n,
+            library,
+            arguments,
+            set,
+            is_stopped: false,
+        };
+        let is_chosen = is_alone || self.file.chosen.is_some();
+        for (number, at) in (1..).zip(&selected) {
+            if selected.len() > 1 && !series.is_stopped {
+                series.console.say(&format!(
+                    "[{number}/{}] {}",
+                    selected.len(),
+                    subject(&library.given[*at], None).title()
+                ));
+            }
+            series.workflow(*at, is_chosen).await?;
+        }
+        if series.set.drills().is_empty() && self.file.trigger.is_some() {
+            return Err(CommandError::Usage(
+                "--trigger names no trigger that brings work".to_owned(),
+            ));
+        }
+        Ok(Some(series.set))
+    }
+
+    async fn start_n8n(
+        &self,
+        given: &[GivenWorkflow],
+        setup: &ProcessSetup,
+        console: &mut Console<'_>,
+    ) -> Result<N8n, CommandError> {
+        let program = n8n::find(self.file.n8n.as_deref(), &env::cache(), &mut |text| console.say(text)).await;
+        let program = program.map_err(usage)?;
+        console.say("Starting an n8n for this drill…");
+        let started = N8n::start_behind(
+            setup.firewall.clone(),
+            program,
+            setup.variables.clone(),
+            n8n::variables(given),
+        );
+        started.await.map_err(usage)
+    }
+}
+
+fn subject(given: &GivenWorkflow, case: Option<&Case>) -> Subject {
+    Subject {
+        file: given.shown().to_owned(),
+        workflow: given.name().to_owned(),
+        trigger: case.map(|case| case.trigger.clone()),
+        reach: case.and_then(|case| case.reach.first().cloned()),
+    }
+}
+
+impl Series<'_, '_> {
+    async fn workflow(&mut self, at: usize, is_chosen: bool) -> Result<(), CommandError> {
+        let given = &self.library.given[at];
+        let (wanted, reach) = (&self.drill.file.trigger, &self.drill.file.reach);
+        let cases = match self.library.cases(at, is_chosen) {
+            Ok(cases) => cases,
+            Err(NoCase::Skipped(why)) if !is_chosen => {
+                self.set.skipped.push((subject(given, None), why));
+                return Ok(());
+            }
+            Err(NoCase::Skipped(why) | NoCase::Unusable(why)) => {
+                self.set.add(
+                    subject(given, None),
+                    DrillOutcome::of_failure(&located(given.shown(), &why)),
+                );
+                return Ok(());
+            }
+        };
+        let is_wanted = |case: &&Case| wanted.as_ref().is_none_or(|wanted| *wanted == case.trigger);
+        if is_chosen && !cases.iter().any(|case| is_wanted(&case)) {
+            let names: Vec<_> = cases
+                .iter()
+                .map(|case| format!("\"{}\"", printable(&case.trigger)))
+                .collect();
+            return Err(CommandError::Usage(format!(
+                "{}: --trigger must be one of {}",
+                given.shown(),
+                names.join(", ")
+            )));
+        }
+        let mut has_swept = false;
+        for case in cases.iter().filter(is_wanted) {
+            if case.may_be_sweeper && has_swept {
+                self.set.skipped.push((
+                    subject(given, Some(case)),
+                    "it ran after each job of another trigger".to_owned(),
+                ));
+                continue;
+            }
+            let mut case = case.clone();
+            case.reach.extend(reach.clone());
+            has_swept |= self.trigger(at, &case, cases.len() > 1).await?;
+        }
+        Ok(())
+    }
+
+    /// Drills a trigger, and while nothing happens twice, the branches that its event did not take. Returns whether a sweeper wrote.
+    async fn trigger(&mut self, at: usize, case: &Case, has_others: bool) -> Result<bool, CommandError> {
+        let given = &self.library.given[at];
+        let (mut outcome, mut unreached) = self.case(at, case, has_others).await?;
+        let is_whole = self.drill.only.is_empty() && case.reach.is_empty() && given.source.event.is_none();
+        let mut is_open = is_whole && outcome.verdict() != Verdict::Duplicate;
+        unreached.sort_by_key(|(_, retries)| !retries);
+        let mut tried = Vec::new();
+        while is_open && !self.is_stopped && tried.len() < MAX_BRANCHES {
+            let Some((node, _)) = unreached.iter().find(|(node, _)| !tried.contains(node)) else {
+                break;
+            };
+            let mut branch = case.clone();
+            branch.reach.push(node.clone());
+            tried.push(node.clone());
+            let (other, left) = self.case(at, &branch, has_others).await?;
+            // A branch that only a replaced guard leads to may be one that no event takes.
+            if other.verdict() != Verdict::Inconclusive {
+                unreached.retain(|write| left.contains(write));
+                is_open = other.verdict() != Verdict::Duplicate;
+                self.set.add(subject(given, Some(&branch)), other);
+            }
+        }
+        if self.is_stopped && !tried.is_empty() {
+            self.set.add(subject(given, None), DrillOutcome::of_failure(NOT_TRIED));
+        }
+        outcome.leave_unreached(&unreached);
+        let has_swept = outcome.has_swept();
+        self.set.add(subject(given, Some(case)), outcome);
+        Ok(has_swept)
+    }
+
+    async fn case(&mut self, at: usize, case: &Case, has_others: bool) -> Result<Drilled, CommandError> {
+        let failed = |text: &str| {
+            Ok((
+                DrillOutcome::of_failure(&printable_lines(&secrets::clean(text))),
+                Vec::new(),
+            ))
+        };
+        if self.is_stopped {
+            return failed(NOT_TRIED);
+        }
+        if has_others || !case.reach.is_empty() {
+            self.console.say(&subject(&self.library.given[at], Some(case)).title());
+        }
+        let firewall = self.setup.firewall.as_deref();
+        firewall.iter().for_each(|firewall| firewall.forget_blocked());
+        let prepared = tokio::select! {
+            prepared = Workflow::prepare_case(Arc::clone(&self.n8n), self.library, case, self.server.client.clone()) => prepared,
+            () = self.signals.next() => {
+                self.is_stopped = true;
+                return failed(NOT_TRIED);
+            }
+        };
+        let workflow = match (
+            prepared,
+            firewall.and_then(|firewall| blocked_note(firewall.blocked().keys())),
+        ) {
+            (Ok(workflow), _) => Arc::new(workflow),
+            (Err(error), Some(note)) => return failed(&format!("{error}\n{note}")),
+            (Err(error), None) => return failed(&error.to_string()),
+        };
+        for change in &workflow.changes {
+            self.console.say(&format!("  {change}"));
+        }
+        let options = (self.options)(Trigger::Workflow {
+            event: workflow.event(),
+            arguments: self.arguments_of(at, case, &workflow, has_others),
+            workflow: Arc::clone(&workflow),
+        });
+        let outcome = run_drill(&options, self.signals, self.console).await?;
+        self.is_stopped = options.stop.is_cancelled();
+        // If n8n has failed, the next workflow starts it again.
+        drop(workflow.end().await);
+        let unreached = if outcome.error().is_some() {
+            Vec::new()
+        } else {
+            workflow.insight.unreached()
+        };
+        Ok((outcome, unreached))
+    }
+
+    /// Returns the arguments that name this drill and the files that it needs, and no others.
+    fn arguments_of(&self, at: usize, case: &Case, workflow: &Workflow, has_others: bool) -> String {
+        let all = &self.library.given;
+        let mut files: Vec<&str> = Vec::new();
+        for given in workflow
+            .insight
+            .workflows()
+            .map(|at| &all[at])
+            .filter(|given| !given.is_sweeper)
+        {
+            files.extend(Some(given.file.as_str()).filter(|file| !files.contains(file)));
+        }
+        let named = || all.iter().filter(|given| files.contains(&given.file.as_str()));
+        let is_unique = |text: &&str| {
+            named()
+                .filter(|given| given.selectors().any(|own| own == *text))
+                .count()
+                == 1
+        };
+        let chosen = all[at].selectors().find(is_unique).filter(|_| named().count() > 1);
+        let flags = [
+            ("--workflow", chosen),
+            ("--trigger", has_others.then_some(case.trigger.as_str())),
+            ("--reach", case.reach.first().map(String::as_str)),
+        ];
+        let flags = flags
+            .into_iter()
+            .filter_map(|(flag, value)| Some(format!("{flag} {}", quoted(value?))));
+        let words = files
+            .iter()
+            .map(|file| quoted(file))
+            .chain(flags)
+            .chain(self.arguments.iter().cloned());
+        words.collect::<Vec<_>>().join(" ")
+    }
+}

@@ -1,0 +1,158 @@
+//! The reports of a set of drills. A set of one looks like that drill's own report.
+
+use std::fmt::Write as _;
+
+use serde_json::{Value, json};
+
+use super::escaped;
+use super::html::{document, main};
+use super::summary::sentence;
+use super::text::{headline, mark, wrapped};
+use crate::drill::names::and;
+use crate::drill::outcome::{DrillOutcome, today};
+use crate::drill::set::{DrillSet, Subject};
+use crate::drill::verdict::Verdict;
+
+/// Returns the sentence that says it all.
+pub(super) fn summary(set: &DrillSet) -> String {
+    let count = |verdict: Verdict| {
+        set.drills()
+            .iter()
+            .filter(|(_, outcome)| outcome.verdict().name() == verdict.name())
+            .count()
+    };
+    let parts = [
+        (Verdict::Duplicate, "with a duplicate"),
+        (Verdict::Inconclusive, "inconclusive"),
+        (Verdict::Lost, "with lost work"),
+        (Verdict::Safe, "safe"),
+    ];
+    let parts: Vec<_> = parts
+        .into_iter()
+        .filter(|(verdict, _)| count(*verdict) > 0)
+        .map(|(verdict, words)| format!("{} {words}", count(verdict)))
+        .collect();
+    match set.drills() {
+        [] => "Nothing to drill.".to_owned(),
+        [(_, only)] => sentence(only),
+        all => format!("{} drills: {}.", all.len(), and(&parts)),
+    }
+}
+
+/// Returns the sentence of one drill in a list, which names the cause if it could not run.
+pub(super) fn line(outcome: &DrillOutcome) -> String {
+    match outcome.error().and_then(|error| error.lines().next()) {
+        Some(error) => format!("Could not run: {error}"),
+        None => sentence(outcome),
+    }
+}
+
+pub(crate) fn text(set: &DrillSet, color: bool) -> String {
+    let mut out = String::new();
+    match set.drills() {
+        [(_, only)] => out = super::text(only, color),
+        all => {
+            // The list stands last, where a terminal and the end of a CI log show it.
+            for (subject, outcome) in all.iter().rev() {
+                let _ = writeln!(
+                    out,
+                    "── {}\n{}",
+                    wrapped(&subject.title(), 3),
+                    super::text(outcome, color)
+                );
+            }
+            out += &headline(set.verdict(), &summary(set), color);
+            for (subject, outcome) in all {
+                let _ = writeln!(
+                    out,
+                    "  {} {}\n    {}",
+                    mark(outcome.verdict()).0,
+                    wrapped(&subject.title(), 4),
+                    wrapped(&line(outcome), 4)
+                );
+            }
+        }
+    }
+    for (subject, why) in &set.skipped {
+        let _ = writeln!(out, "{}", wrapped(&format!("Skipped: {}: {why}", subject.title()), 2));
+    }
+    out
+}
+
+/// Renders the worst drill, so that a program finds the fields of one report, and all of them under `workflows`.
+pub(crate) fn json(set: &DrillSet) -> Value {
+    let named = |subject: &Subject, mut shown: Value| {
+        for (name, value) in [
+            ("file", json!(subject.file)),
+            ("workflow", json!(subject.workflow)),
+            ("trigger", json!(subject.trigger)),
+            ("reach", json!(subject.reach)),
+        ] {
+            shown[name] = value;
+        }
+        shown
+    };
+    let empty = DrillOutcome {
+        date: today(),
+        ..DrillOutcome::default()
+    };
+    let mut shown = super::json(set.drills().first().map_or(&empty, |(_, worst)| worst));
+    shown["sentence"] = summary(set).into();
+    shown["workflows"] = set
+        .drills()
+        .iter()
+        .map(|(subject, outcome)| named(subject, super::json(outcome)))
+        .collect();
+    shown["skipped"] = set
+        .skipped
+        .iter()
+        .map(|(subject, why)| named(subject, json!({"reason": why})))
+        .collect();
+    shown
+}
+
+pub(crate) fn html(set: &DrillSet) -> String {
+    if let [(_, only)] = set.drills() {
+        return super::html(only);
+    }
+    let title = summary(set);
+    let mut page = format!(
+        "<main data-verdict=\"{}\">\n<h1>{}</h1>\n<ul class=\"workflows\">\n",
+        set.verdict().name(),
+        escaped(&title)
+    );
+    let mut reports = String::new();
+    for (number, (subject, outcome)) in (1..).zip(set.drills()) {
+        let (name, sign) = (escaped(&subject.title()), mark(outcome.verdict()).0);
+        let _ = writeln!(
+            page,
+            "<li><a href=\"#w{number}\"><strong>{sign} {name}</strong></a>{}</li>",
+            escaped(&line(outcome))
+        );
+        // Users' text has no quotation marks left, so these are the report's own links.
+        let own = main(outcome)
+            .replace(" href=\"#", &format!(" href=\"#w{number}-"))
+            .replace(" id=\"", &format!(" id=\"w{number}-"));
+        let own = own.replacen("<h1>", &format!("<h2 class=\"name\">{name}</h2>\n<h1>"), 1);
+        let _ = writeln!(reports, "<div class=\"workflow\" id=\"w{number}\">\n{own}</div>");
+    }
+    page += "</ul>\n";
+    for (subject, why) in &set.skipped {
+        let _ = writeln!(
+            page,
+            "<p class=\"remark\"><b>Skipped:</b> {}: {}</p>",
+            escaped(&subject.title()),
+            escaped(why)
+        );
+    }
+    document(&title, &today(), &format!("{page}</main>\n{reports}"))
+}
+
+/// Draws the worst drill. A set without any proves nothing.
+pub(crate) fn badge(set: &DrillSet) -> String {
+    super::badge(
+        set.drills()
+            .first()
+            .map_or(&DrillOutcome::default(), |(_, worst)| worst),
+    )
+}

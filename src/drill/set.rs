@@ -1,0 +1,70 @@
+//! The drills of several workflows, or of several triggers, as one result.
+
+use super::findings::findings;
+use super::outcome::DrillOutcome;
+use super::verdict::Verdict;
+use crate::terminal::printable;
+
+/// What was drilled.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Subject {
+    pub(crate) file: String,
+    pub(crate) workflow: String,
+    pub(crate) trigger: Option<String>,
+    /// The node that the event was chosen to reach, if it was not the branch with most writes.
+    pub(crate) reach: Option<String>,
+}
+
+impl Subject {
+    /// Returns it in one line: `orders.json: Send receipts (Webhook)`.
+    pub(crate) fn title(&self) -> String {
+        let mut title = self.file.clone();
+        if !self.workflow.is_empty() {
+            title = format!("{title}: {}", self.workflow);
+        }
+        printable(&match (&self.trigger, &self.reach) {
+            (Some(trigger), Some(node)) => format!("{title} ({trigger} → {node})"),
+            (Some(trigger), None) => format!("{title} ({trigger})"),
+            (None, _) => title,
+        })
+    }
+}
+
+/// All drills of one command.
+#[derive(Debug, Default)]
+pub(crate) struct DrillSet {
+    /// The worst first.
+    drills: Vec<(Subject, DrillOutcome)>,
+    /// What needs no drill of its own, each with the reason.
+    pub(crate) skipped: Vec<(Subject, String)>,
+}
+
+impl DrillSet {
+    /// Adds a drill by its harm: duplicates of money, of messages and of records, then what is unproven, lost and safe.
+    pub(crate) fn add(&mut self, subject: Subject, outcome: DrillOutcome) {
+        self.drills.push((subject, outcome));
+        self.drills.sort_by_cached_key(|(_, outcome)| {
+            let worst = findings(outcome).first().map(|finding| finding.category);
+            let failed = outcome
+                .results
+                .iter()
+                .filter(|result| result.verdict() == Verdict::Duplicate);
+            (outcome.verdict(), worst, std::cmp::Reverse(failed.count()))
+        });
+    }
+
+    pub(crate) fn drills(&self) -> &[(Subject, DrillOutcome)] {
+        &self.drills
+    }
+
+    pub(crate) fn verdict(&self) -> Verdict {
+        self.drills.first().map_or(Verdict::Safe, |(_, worst)| worst.verdict())
+    }
+
+    /// Returns whether any drill makes the command exit with 1.
+    pub(crate) fn has_failure(&self) -> bool {
+        self.drills
+            .iter()
+            .any(|(_, outcome)| outcome.is_failure(outcome.verdict()))
+    }
+}

@@ -1,0 +1,152 @@
+//! The workflows of all files that a drill was given, and those of them that it drills.
+
+use std::collections::BTreeMap;
+use std::str::FromStr;
+
+use super::file::{self, Unreadable};
+use super::flow::{Flow, short_kind};
+use super::source::WorkflowSource;
+use crate::terminal::printable;
+
+/// A workflow, or a file that should have had one.
+#[derive(Debug)]
+pub(crate) struct GivenWorkflow {
+    /// The file, as the user has named it.
+    pub(crate) file: String,
+    pub(crate) source: WorkflowSource,
+    /// Why it cannot be used.
+    pub(crate) defect: Option<String>,
+    /// Whether the user has named it as the sweeper of the others.
+    pub(crate) is_sweeper: bool,
+}
+
+impl GivenWorkflow {
+    /// Reads all workflows of a file. `shown` is what messages call it.
+    pub(crate) fn read(file: &str, shown: &str, text: &str) -> Result<Vec<Self>, Unreadable> {
+        let all = file::read_all(text)?.into_iter();
+        Ok(all
+            .map(|(flow, defect)| Self::new(file, WorkflowSource::new(shown.to_owned(), flow), defect))
+            .collect())
+    }
+
+    /// Stands for a file that has no readable workflow.
+    pub(crate) fn broken(file: &str, shown: &str, why: String) -> Self {
+        let source = WorkflowSource::new(shown.to_owned(), Flow::new("", &serde_json::Value::Null));
+        Self::new(file, source, Some(why))
+    }
+
+    pub(super) fn new(file: &str, source: WorkflowSource, defect: Option<String>) -> Self {
+        Self {
+            file: file.to_owned(),
+            source,
+            defect,
+            is_sweeper: false,
+        }
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        &self.source.flow.name
+    }
+
+    /// Returns what messages call its file.
+    pub(crate) fn shown(&self) -> &str {
+        &self.source.name
+    }
+
+    pub(crate) fn has_webhook(&self) -> bool {
+        self.source.flow.nodes.iter().any(|node| short_kind(node) == "webhook")
+    }
+
+    /// Returns the texts by which `--workflow` chooses it.
+    pub(crate) fn selectors(&self) -> impl Iterator<Item = &str> {
+        [self.name(), &self.source.flow.id, &self.file]
+            .into_iter()
+            .filter(|text| !text.is_empty())
+    }
+}
+
+/// Returns the position of the workflow with this name, id or file.
+pub(crate) fn choose(all: &[GivenWorkflow], chosen: &str) -> Result<usize, String> {
+    let found: Vec<usize> = (0..all.len())
+        .filter(|at| all[*at].selectors().any(|text| text == chosen))
+        .collect();
+    let flow = |at: &usize| &all[*at].source.flow;
+    match found[..] {
+        [one] => Ok(one),
+        [] => Err(format!(
+            "no workflow has the name or id `{}`. There are:{}",
+            printable(chosen),
+            file::listed((0..all.len()).map(|at| flow(&at)))
+        )),
+        _ => Err(format!(
+            "{} workflows match; choose one with --workflow ID:{}",
+            found.len(),
+            file::listed(found.iter().map(flow))
+        )),
+    }
+}
+
+/// Returns the variables that n8n must have for all workflows.
+pub(crate) fn variables(all: &[GivenWorkflow]) -> BTreeMap<String, String> {
+    all.iter().flat_map(|given| given.source.variables()).collect()
+}
+
+/// One of several equal parts of a set of workflows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Shard {
+    /// From 0.
+    index: usize,
+    count: usize,
+}
+
+impl Shard {
+    /// Returns the positions of its workflows. They depend on the names of the files only, and not on the order of the arguments.
+    pub(crate) fn select(self, all: &[GivenWorkflow]) -> Vec<usize> {
+        let mut sorted: Vec<usize> = (0..all.len()).collect();
+        sorted.sort_by_key(|at| &all[*at].file);
+        sorted.into_iter().skip(self.index).step_by(self.count).collect()
+    }
+}
+
+impl FromStr for Shard {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let read = || {
+            let (index, count) = text.split_once('/')?;
+            let (index, count) = (index.parse::<usize>().ok()?.checked_sub(1)?, count.parse().ok()?);
+            (index < count).then_some(Self { index, count })
+        };
+        read().ok_or_else(|| "write K/N with K from 1 to N, as in 2/4".to_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{GivenWorkflow, Shard};
+
+    #[test]
+    fn the_shards_have_each_file_once_in_any_order_of_arguments() {
+        let files = |names: &str| -> Vec<_> {
+            names
+                .split(' ')
+                .map(|name| GivenWorkflow::broken(name, name, String::new()))
+                .collect()
+        };
+        let shard = |text: &str, all: &[GivenWorkflow]| -> String {
+            text.parse::<Shard>()
+                .unwrap()
+                .select(all)
+                .iter()
+                .map(|at| all[*at].file.as_str())
+                .collect()
+        };
+        for all in [files("a b c d e"), files("e c a d b")] {
+            assert_eq!(["1/3", "2/3", "3/3"].map(|text| shard(text, &all)), ["ad", "be", "c"]);
+            assert_eq!(shard("7/7", &all), "");
+        }
+        for text in ["0/2", "3/2", "1/0", "1", "a/b", "-1/2"] {
+            assert!(text.parse::<Shard>().unwrap_err().contains("2/4"), "{text}");
+        }
+    }
+}

@@ -1,0 +1,262 @@
+//! The runs before a drill, which show what a workflow must find and what keeps it from its writes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::Method;
+
+use super::N8nError;
+use super::bundle::Bundle;
+use super::copy::Variant;
+use super::execution::Execution;
+use super::flow::name;
+use super::plan::Library;
+use super::process::N8n;
+use super::seeds::{objects, tables};
+use super::source::WorkflowSource;
+use super::stage::{Stage, StageError};
+use super::store::access;
+use super::watch::Watch;
+use crate::client::SuiteClient;
+
+/// How often a workflow is seeded or mended and run again before the drill begins.
+const MAX_RUNS: usize = 30;
+/// How long a run may take while the workflow is mended.
+const MENDING_LIMIT: Duration = Duration::from_secs(15);
+
+pub(super) struct Rehearsal<'r> {
+    pub(super) n8n: &'r Arc<N8n>,
+    pub(super) suite: &'r SuiteClient,
+    pub(super) source: &'r WorkflowSource,
+    pub(super) stage: &'r mut Stage,
+    pub(super) bundle: &'r mut Bundle,
+    /// Whether only certain writes count as reached.
+    pub(super) is_aimed: bool,
+}
+
+/// What one run has shown.
+#[derive(Default)]
+struct Seen {
+    digits: String,
+    /// The status of the response to the event.
+    status: Option<u16>,
+    /// The executions that the event caused, the trigger's first.
+    own: Vec<Execution>,
+    sweeps: Vec<Execution>,
+    has_written: bool,
+}
+
+impl Rehearsal<'_> {
+    /// Replaces the nodes whose server was not given. Without mending, fails with what they need.
+    pub(super) fn replace_servers(&mut self, library: &Library) -> Result<(), String> {
+        let how = "Give its credential with --credentials FILE, as `n8n export:credentials --decrypted` writes it";
+        let (types, mut missing) = (&self.bundle.types, Vec::new());
+        for member in &mut self.bundle.members {
+            let nodes = member
+                .flow
+                .nodes
+                .iter()
+                .filter(|node| node["disabled"] != true && !types.is_trigger(node));
+            let needs = nodes.filter_map(|node| Some((node.clone(), library.server_of(node)?)));
+            let needs: Vec<_> = needs
+                .filter(|(_, kind)| !self.source.credentials.iter().any(|own| own["type"] == **kind))
+                .collect();
+            for (node, kind) in needs {
+                let why = format!("{} needs a server of the kind {kind}", node["name"]);
+                let is_helper = member.flow.connections[name(&node)]
+                    .as_object()
+                    .is_some_and(|kinds| kinds.keys().any(|kind| kind != "main"));
+                let mut change = member.stub(types, name(&node), format!("{why}. {how}"));
+                if is_helper {
+                    member.pins.remove(name(&node));
+                    member
+                        .flow
+                        .node_mut(name(&node))
+                        .into_iter()
+                        .for_each(|node| node["disabled"] = true.into());
+                    change.is_guard = access(types, &node).writes;
+                }
+                member.changes.push(change);
+                missing.push(why);
+            }
+        }
+        if missing.is_empty() || self.source.mends {
+            Ok(())
+        } else {
+            Err(format!("{}. {how}", missing.join(", ")))
+        }
+    }
+
+    /// Runs the workflow until it reaches its writes, and seeds or mends one thing after each run.
+    ///
+    /// Returns the status of its response, or why it does not reach them.
+    pub(super) async fn reach(&mut self) -> Result<Result<Option<u16>, String>, N8nError> {
+        for _ in 0..MAX_RUNS {
+            let seen = self.run().await?;
+            if self.seed(&seen) || (self.source.mends && self.mend(&seen)) {
+                continue;
+            }
+            return Ok(self.obstacle(&seen).map_or(Ok(seen.status), Err));
+        }
+        Ok(Err(format!("it still does not end well after {MAX_RUNS} runs")))
+    }
+
+    async fn run(&mut self) -> Result<Seen, N8nError> {
+        let digits = self.suite.json(Method::POST, "/_drills/runs", None).await?.1["run"].to_string();
+        self.stage.clear().await?;
+        let copies = match self.stage.set(self.bundle, &Variant::Observed, &digits).await {
+            Ok(copies) => copies,
+            Err(StageError::Rejected(member, why)) => {
+                return Ok(Seen {
+                    own: vec![rejection(member, why)?],
+                    ..Seen::default()
+                });
+            }
+            Err(StageError::Other(error)) => return Err(error),
+        };
+        let limit = if self.source.mends {
+            self.source.timeout.min(MENDING_LIMIT)
+        } else {
+            self.source.timeout
+        };
+        let before = self.writes().await?;
+        let watch = Watch::new(Arc::clone(self.n8n), self.suite.clone(), self.bundle, copies, &digits);
+        let status = watch.deliver(self.bundle, 0, limit).await?.status;
+        watch.settle(limit).await?;
+        let mut own = watch.executions().await;
+        for sweeper in 1..self.bundle.entries.len() {
+            watch.deliver(self.bundle, sweeper, limit).await?;
+            watch.settle(limit).await?;
+        }
+        let mut sweeps = watch.executions().await.split_off(own.len());
+        watch.close().await?;
+        let is_write = |execution: &Execution, node: &str| {
+            let member = &self.bundle.members[execution.member];
+            member.is_aim(node) && !member.calls.contains_key(node) && !execution.errors.contains_key(node)
+        };
+        let has_aim = own
+            .iter()
+            .chain(&sweeps)
+            .any(|execution| execution.items.keys().any(|node| is_write(execution, node)));
+        let has_written = self.writes().await? > before && (has_aim || !self.is_aimed);
+        own.iter_mut()
+            .chain(&mut sweeps)
+            .for_each(|execution| execution.has_written = has_written);
+        Ok(Seen {
+            digits,
+            status,
+            own,
+            sweeps,
+            has_written,
+        })
+    }
+
+    /// Returns the number of effects so far. Asking a model changes nothing.
+    async fn writes(&self) -> Result<u64, N8nError> {
+        let (_, stats) = self.suite.json(Method::GET, "/_stats", None).await?;
+        let effects = stats["effects"].as_object().into_iter().flatten();
+        let writes = effects.filter(|(kind, _)| !matches!(kind.as_str(), "completion" | "embedding"));
+        Ok(writes.filter_map(|(_, count)| count.as_u64()).sum())
+    }
+
+    /// Learns what the nodes looked for. Returns whether the next run finds more.
+    fn seed(&mut self, seen: &Seen) -> bool {
+        let state = |bundle: &Bundle| {
+            let subjects = bundle.subjects();
+            let mut paths: Vec<_> = objects(&subjects)
+                .iter()
+                .filter(|_| self.source.has_own_suite)
+                .map(|seed| (seed.path(""), seed.fields["sheets"].clone()))
+                .collect();
+            paths.sort_by(|one, other| one.0.cmp(&other.0));
+            paths.dedup();
+            (paths, tables(&subjects))
+        };
+        let before = state(self.bundle);
+        for execution in seen.own.iter().chain(&seen.sweeps) {
+            let member = &mut self.bundle.members[execution.member];
+            for (node, items) in &execution.added {
+                member
+                    .flow
+                    .node(node)
+                    .into_iter()
+                    .for_each(|node| member.samples.resolve(node, items, &seen.digits));
+            }
+        }
+        if state(self.bundle) != before {
+            return true;
+        }
+        let Bundle { members, types, .. } = &mut *self.bundle;
+        // A sweeper gets only what the job leaves.
+        seen.own
+            .iter()
+            .any(|execution| members[execution.member].seed(types, execution))
+    }
+
+    /// Changes one node. Returns whether there was one that may help.
+    fn mend(&mut self, seen: &Seen) -> bool {
+        let Bundle { members, types, .. } = &mut *self.bundle;
+        let is_handler = |execution: &&Execution| execution.ran_error_trigger(&members[execution.member].flow);
+        // A sub-workflow's failure is the cause of its caller's.
+        let own: Vec<_> = seen
+            .own
+            .iter()
+            .rev()
+            .filter(|execution| !is_handler(execution))
+            .collect();
+        let sweeps: Vec<_> = seen
+            .sweeps
+            .iter()
+            .rev()
+            .filter(|execution| !is_handler(execution))
+            .collect();
+        let failures = own.iter().chain(&sweeps).map(|execution| (execution, true));
+        let has_failed = own.last().is_some_and(|execution| execution.status != "success");
+        let dead_ends = own
+            .iter()
+            .filter(|_| !seen.has_written && !has_failed)
+            .map(|execution| (execution, false));
+        failures.chain(dead_ends).any(|(execution, is_failure)| {
+            let member = &mut members[execution.member];
+            let change = if is_failure {
+                member.after_failure(types, execution)
+            } else {
+                member.towards_writes(types, execution)
+            };
+            change.map(|change| member.changes.push(change)).is_some()
+        })
+    }
+
+    /// Returns why the workflow cannot be drilled after this run.
+    fn obstacle(&self, seen: &Seen) -> Option<String> {
+        let first = seen.own.first()?;
+        if let Some(why) = &first.stopped {
+            return Some(why.clone());
+        }
+        if !matches!(first.status.as_str(), "success" | "waiting") {
+            return Some(format!("it fails already when nothing is lost: {}", first.text()));
+        }
+        let flow = &self.bundle.members[first.member].flow;
+        let is_end = |name: &&str| !flow.outputs(name).iter().flatten().any(|next| first.ran(next));
+        let ends: Vec<&str> = first.items.keys().map(String::as_str).filter(is_end).collect();
+        (!seen.has_written).then(|| format!("it reaches none of its writes, and ends at {}", ends.join(", ")))
+    }
+}
+
+/// Reads why n8n does not activate a workflow as the failure of the first node that it names.
+fn rejection(member: usize, why: String) -> Result<Execution, N8nError> {
+    let named = why
+        .split_once("Node \"")
+        .and_then(|(_, rest)| rest.split_once("\":\n").or_else(|| rest.split_once("\" ")));
+    let Some((node, rest)) = named else {
+        return Err(N8nError::N8n(why));
+    };
+    let issue = rest.lines().next().unwrap_or_default().trim_start_matches([' ', '-']);
+    let issue = issue.split(". Please").next().unwrap_or_default();
+    Ok(Execution {
+        member,
+        errors: [(node.to_owned(), format!("it has issues: {issue}"))].into(),
+        failed: Some(node.to_owned()),
+        ..Execution::default()
+    })
+}

@@ -1,0 +1,70 @@
+//! What a workflow expects to find in the mocks and in its Data Tables.
+//!
+//! `rows` decides which rows, emails and records a node should find. The other files turn those into objects of one service.
+
+mod google;
+mod records;
+mod rows;
+mod sheets;
+mod tables;
+
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::{Map, Value};
+
+pub(super) use self::rows::{Samples, expressions};
+pub(super) use self::tables::{Table, table_name, tables};
+use super::flow::Flow;
+
+/// The fields of a row, an email or a record, as its node gives them.
+type Row = Map<String, Value>;
+
+/// A node with the values of its expressions, as far as they are known, and what it should find.
+#[derive(Clone, Debug)]
+pub(super) struct Subject {
+    node: Value,
+    rows: Vec<Row>,
+}
+
+/// An object to put into a mock.
+#[derive(Debug, PartialEq)]
+pub(super) struct Seed {
+    provider: &'static str,
+    resource: &'static str,
+    id: String,
+    pub(super) fields: Value,
+}
+
+impl Seed {
+    fn new(provider: &'static str, resource: &'static str, id: impl Into<String>, fields: Value) -> Self {
+        Self {
+            provider,
+            resource,
+            id: id.into(),
+            fields,
+        }
+    }
+
+    /// Returns its path in the admin API, in the run with these digits.
+    pub(super) fn path(&self, digits: &str) -> String {
+        let id = super::event::with_run(&self.id.as_str().into(), digits);
+        let id = utf8_percent_encode(id.as_str().unwrap_or_default(), NON_ALPHANUMERIC);
+        format!("/_objects/{}/{}/{id}", self.provider, self.resource)
+    }
+}
+
+/// Returns the objects for all these nodes.
+pub(super) fn objects(all: &[Subject]) -> Vec<Seed> {
+    // Spreadsheets come behind files, because they also say what kind of file they are.
+    let parts = [
+        google::named(all),
+        google::found(all),
+        sheets::spreadsheets(all),
+        records::records(all),
+    ];
+    parts.into_iter().flatten().collect()
+}
+
+/// Returns the objects that a file asks for before any run.
+pub(super) fn of_file(flow: &Flow) -> Vec<Seed> {
+    objects(&Samples::default().subjects(flow))
+}
