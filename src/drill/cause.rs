@@ -37,7 +37,7 @@ pub(super) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: 
     let is_killed = run.killed_after.is_some_and(|id| repeat.request.id > id);
     let is_own_fault = match (result.name.faulted_call(), call) {
         // n8n retries a node from its first item, and a sub-workflow from its first node.
-        (Some(_), Some(_)) if outcome.insight.is_some() => true,
+        (Some(_), Some(_)) if outcome.insight.is_some() => scenario.redelivery != Redelivery::WhileHeld,
         (Some(faulted), Some(call)) => faulted == *call || run.failed.contains(&first.request.id),
         _ => false,
     };

@@ -56,14 +56,7 @@ pub(super) fn findings(outcome: &DrillOutcome) -> Vec<Finding> {
 
 fn keys<'o>(outcome: &DrillOutcome, result: &'o ScenarioResult) -> Vec<(Key, Option<&'o Duplicate>)> {
     let judgement = &result.judgement;
-    let group = |call: usize| {
-        let node = outcome.names[call].node();
-        let first_of_node = outcome
-            .names
-            .iter()
-            .position(|name| node.is_some() && name.node() == node);
-        first_of_node.unwrap_or(outcome.baseline.calls[call].group)
-    };
+    let group = |call: usize| first_like(outcome, call);
     let of_duplicate = |duplicate: &'o Duplicate| {
         let effect = &duplicate.repeat;
         // A webhook, a database row and a call to an unknown service each have one fix, whatever repeats them.
@@ -163,11 +156,18 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
     }
 }
 
+/// Returns the call that stands for another in a finding: the first of its node and operation, or of its group.
+fn first_like(outcome: &DrillOutcome, call: usize) -> usize {
+    let (calls, node) = (&outcome.baseline.calls, outcome.names[call].node());
+    let is_same = |other: &usize| node.is_some() && outcome.names[*other].node() == node && calls[*other].request.is_like(&calls[call].request);
+    (0..=call).find(is_same).unwrap_or(calls[call].group)
+}
+
 /// Names what exists too often.
 pub(super) fn name_of(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> CallName {
     match duplicate.call {
         Some(call) if outcome.baseline.main_effect(call).class == duplicate.first.class => {
-            outcome.names[outcome.baseline.calls[call].group].clone()
+            outcome.names[first_like(outcome, call)].clone()
         }
         _ => CallName::of_effect(&duplicate.first, &result.run.id),
     }

@@ -3,6 +3,7 @@
 use super::baseline::Baseline;
 use super::by_node::CallsByNode;
 use super::error::DrillError;
+use super::names::counted;
 use super::options::DrillOptions;
 use super::scenario::{Applies, Injection, Point, Redelivery, SCENARIOS, Scenario, ScenarioName};
 use crate::ledger::summary::{Action, Transport};
@@ -70,7 +71,7 @@ impl Plan {
         if !options.only.is_empty() {
             plan.omit("all other scenarios", "--only");
         } else if sampled.len() < baseline.calls.len() {
-            let calls = format!("{} calls", baseline.calls.len() - sampled.len());
+            let calls = counted(baseline.calls.len() - sampled.len(), "call");
             let why = match nodes {
                 Some(_) => "only the first and the last call of a node are drilled",
                 None => "only the first, a middle and the last of like calls are drilled",

@@ -146,7 +146,7 @@ impl Judgement {
     fn weigh_replaced(&mut self, baseline: &Baseline, name: ScenarioName, run: &Run) {
         let guard = |duplicate: &Duplicate| {
             let [first, repeat] = [&duplicate.first, &duplicate.repeat].map(|effect| run.try_number(effect.request.id));
-            let is_second_run = first != repeat || name.scenario.redelivery == Redelivery::Concurrent;
+            let is_second_run = first != repeat || matches!(name.scenario.redelivery, Redelivery::Concurrent | Redelivery::WhileHeld);
             let own = duplicate
                 .call
                 .map_or(&baseline.calls[..], |call| &baseline.calls[call..=call]);

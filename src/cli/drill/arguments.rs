@@ -191,8 +191,13 @@ impl Drill {
 
     /// Returns whether the drill starts a process of the user's.
     pub(super) fn starts_processes(&self, target: Target<'_>) -> bool {
-        let has_sweeper = self.sweep.is_some() && self.sweep_request().is_none();
-        matches!(target, Target::File(_) | Target::Command) || has_sweeper || self.worker_start.is_some()
+        matches!(target, Target::File(_)) || self.starts_commands(target)
+    }
+
+    /// Returns whether it starts any besides n8n.
+    pub(super) fn starts_commands(&self, target: Target<'_>) -> bool {
+        let has_sweeper = self.sweep.is_some() && self.sweep_request().is_none() && self.sweep_file(target).is_none();
+        target == Target::Command || has_sweeper || self.worker_start.is_some()
     }
 
     /// Returns the flags that were given and have no effect, each with the reason.

@@ -60,6 +60,8 @@ impl UsedServer {
         // A workflow that runs already can only know the usual ports. All others learn the ports from variables.
         let builder = match target {
             Target::Url(_) => Config::default().builder(),
+            // The drill's n8n needs no pause before a TLS handshake, but a program of the user's may.
+            Target::File(_) if !drill.starts_commands(target) => Suite::builder().tunnel_delay(Duration::ZERO),
             _ => Suite::builder(),
         };
         let mut builder = drill
