@@ -1,5 +1,6 @@
 //! OpenAI's API with the scripted model. See `docs/mocks.md`.
 
+mod media;
 mod responses;
 #[cfg(test)]
 mod tests;
@@ -28,8 +29,21 @@ const OWN_OPERATIONS: [Operation; 7] = [
     read("models.retrieve"),
 ];
 
-static OPERATIONS: LazyLock<Vec<Operation>> =
-    LazyLock::new(|| OWN_OPERATIONS.iter().chain(METHOD_OPERATIONS).cloned().collect());
+/// These may come as a form with a file.
+const MEDIA_OPERATIONS: [Operation; 3] = [
+    write("images.generate", &["completion"]),
+    write("audio.speech.create", &["completion"]),
+    write("audio.transcriptions.create", &["completion"]),
+];
+
+static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
+    OWN_OPERATIONS
+        .iter()
+        .chain(&MEDIA_OPERATIONS)
+        .chain(METHOD_OPERATIONS)
+        .cloned()
+        .collect()
+});
 
 static ABOUT: LazyLock<ProviderInfo> = LazyLock::new(|| ProviderInfo {
     name: "openai",
@@ -101,6 +115,9 @@ impl Provider for OpenAi {
             "responses.create" => responses::create(tx, body),
             "responses.retrieve" => responses::retrieve(tx, last_segment),
             "embeddings.create" => embedding::create(tx, body),
+            "images.generate" => Ok(media::image(tx, body)),
+            "audio.speech.create" => Ok(media::speech(tx)),
+            "audio.transcriptions.create" => Ok(media::transcript(tx)),
             "models.list" => Ok(json_reply(&json!({"object": "list", "data": MODELS.map(model)}))),
             "models.retrieve" => Ok(json_reply(&model(last_segment))),
             _ => Ok(answer_unmodelled(tx, request.operation)),
@@ -129,6 +146,9 @@ impl HttpProvider for OpenAi {
             ("POST", [.., "responses"]) => "responses.create",
             ("GET", [.., "responses", _]) => "responses.retrieve",
             ("POST", [.., "embeddings"]) => "embeddings.create",
+            ("POST", [.., "images", "generations" | "edits"]) => "images.generate",
+            ("POST", [.., "audio", "speech"]) => "audio.speech.create",
+            ("POST", [.., "audio", "transcriptions" | "translations"]) => "audio.transcriptions.create",
             ("GET", [.., "models"]) => "models.list",
             ("GET", [.., "models", _]) => "models.retrieve",
             _ => return method_operation(method),

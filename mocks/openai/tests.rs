@@ -268,3 +268,21 @@ fn an_example_is_what_its_schema_allows() {
     let tree = json!({"type": "object", "properties": {"children": {"type": "array", "items": {"$ref": "#"}}}, "required": ["children"]});
     assert!(example(&tree).to_string().len() < 1_000);
 }
+
+#[test]
+fn images_speech_and_transcripts_have_the_form_that_clients_read() {
+    let openai = openai();
+    let image = |request: Value| body(&post(&openai, "/v1/images/generations", &request))["data"][0].clone();
+    assert!(image(json!({"model": "dall-e-3"}))["url"].is_string());
+    assert!(image(json!({"model": "dall-e-3", "response_format": "b64_json"}))["b64_json"].is_string());
+    assert!(image(json!({"model": "gpt-image-1"}))["b64_json"].is_string());
+    assert!(
+        post(&openai, "/v1/audio/speech", &json!({"input": "Hello"}))
+            .content
+            .bytes()
+            .starts_with(b"ID3")
+    );
+    let form = http_request(&OpenAi, Method::POST, "/v1/audio/transcriptions", &AUTHORIZED, b"--x--");
+    assert_eq!(form.operation.effects, ["completion"]);
+    assert_eq!(body(&openai.send(&form)), json!({"text": "ok"}));
+}

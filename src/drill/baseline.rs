@@ -47,8 +47,8 @@ pub(super) struct BaselineCall {
     pub(super) group: usize,
     /// Whether its key is made from the event, and so is the same on every try.
     pub(super) has_stable_key: bool,
-    /// How a node before it was replaced that may stop a second run.
-    pub(super) replaced_guard: Option<String>,
+    /// How a node before it was replaced that may stop a second run, and whether that may also stop a repeat in one run.
+    pub(super) replaced_guard: Option<(String, bool)>,
 }
 
 /// An effect that the event asks for.

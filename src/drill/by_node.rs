@@ -34,7 +34,9 @@ impl<'c> CallsByNode<'c> {
 
     /// Returns the first and the last call of each node. A fault at the last shows whether the node starts again from its first item.
     pub(super) fn sampled(&self) -> Vec<usize> {
-        let is_last = |call: usize| !self.keys[call + 1..].contains(&self.keys[call]);
+        let is_last = |call: usize| {
+            !self.keys[call + 1..].contains(&self.keys[call]) && self.baseline.main_effect(call).matters()
+        };
         (0..self.keys.len())
             .filter(|call| self.is_first(*call) || is_last(*call))
             .collect()

@@ -193,6 +193,13 @@ impl<'s> FaultDriver<'s> {
     }
 
     pub(super) fn note_failure(&self, run: &mut Run, request: u64) {
+        let time = self
+            .name
+            .faulted_call()
+            .and_then(|call| self.baseline.calls[call].request.arrived);
+        if let Some((workflow, time)) = self.session.options.workflow().zip(time) {
+            workflow.note_fault(time);
+        }
         run.failed.push(request);
         run.failed_after = self.session.recorder.lock().last_id();
     }

@@ -159,7 +159,9 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
 /// Returns the call that stands for another in a finding: the first of its node and operation, or of its group.
 fn first_like(outcome: &DrillOutcome, call: usize) -> usize {
     let (calls, node) = (&outcome.baseline.calls, outcome.names[call].node());
-    let is_same = |other: &usize| node.is_some() && outcome.names[*other].node() == node && calls[*other].request.is_like(&calls[call].request);
+    let is_same = |other: &usize| {
+        node.is_some() && outcome.names[*other].node() == node && calls[*other].request.is_like(&calls[call].request)
+    };
     (0..=call).find(is_same).unwrap_or(calls[call].group)
 }
 

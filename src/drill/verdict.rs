@@ -146,13 +146,15 @@ impl Judgement {
     fn weigh_replaced(&mut self, baseline: &Baseline, name: ScenarioName, run: &Run) {
         let guard = |duplicate: &Duplicate| {
             let [first, repeat] = [&duplicate.first, &duplicate.repeat].map(|effect| run.try_number(effect.request.id));
-            let is_second_run = first != repeat || matches!(name.scenario.redelivery, Redelivery::Concurrent | Redelivery::WhileHeld);
+            let is_second_run =
+                first != repeat || matches!(name.scenario.redelivery, Redelivery::Concurrent | Redelivery::WhileHeld);
             let own = duplicate
                 .call
                 .map_or(&baseline.calls[..], |call| &baseline.calls[call..=call]);
-            own.iter()
-                .find_map(|call| call.replaced_guard.as_ref())
-                .filter(|_| is_second_run)
+            let mut guards = own.iter().filter_map(|call| call.replaced_guard.as_ref());
+            guards
+                .find(|(_, is_in_loop)| is_second_run || *is_in_loop)
+                .map(|(change, _)| change)
         };
         if let Some(change) = self.duplicates.iter().find_map(guard) {
             self.doubt = Some(Doubt::Replaced(format!("{change}.")));

@@ -31,6 +31,8 @@ pub(super) struct Member {
     pub(super) aims: Vec<String>,
     /// The items of the nodes that are replaced.
     pub(super) pins: Pins,
+    /// The items of the nodes that write, and then cannot read the response.
+    pub(super) completed: Pins,
     pub(super) samples: Samples,
     pub(super) changes: Vec<Change>,
 }
@@ -184,6 +186,12 @@ impl Bundle {
             .collect()
     }
 
+    /// Returns whether anything starts the job a second time without a person.
+    pub(super) fn runs_again(&self) -> bool {
+        let has_handler = self.members.iter().any(|member| member.error_handler.is_some());
+        matches!(self.origin, Origin::Sender | Origin::Clock) || self.entries.len() > 1 || has_handler
+    }
+
     /// Returns whether the sender gets the response only when the workflow says so, and thus learns of a failure.
     pub(super) fn reports_errors(&self) -> bool {
         let mode = self.trigger()["parameters"]["responseMode"].as_str();
@@ -268,6 +276,7 @@ impl Member {
             error_handler,
             writes,
             pins: Pins::new(),
+            completed: Pins::new(),
             samples: Samples::default(),
             changes,
         }

@@ -22,6 +22,10 @@ pub(super) enum ChangeKind {
     Filled(Vec<String>),
     /// Its error is passed on, and ends nothing.
     GoesOn(String),
+    /// It makes its call, and gives a sample item because it cannot read the mock's response.
+    Completed(String),
+    /// An agent calls tools by the model's own means, and not by a format in its prompt.
+    UsesTools,
     /// It does nothing.
     LeftOut(String),
     /// It waits for a moment only.
@@ -73,6 +77,11 @@ impl fmt::Display for Change {
             }
             ChangeKind::Filled(fields) => write!(f, "had nothing usable in {}, which was filled", fields.join(", ")),
             ChangeKind::GoesOn(error) => write!(f, "goes on after an error, because it always ends with one: {error}"),
+            ChangeKind::Completed(error) => write!(
+                f,
+                "makes its call and then gives a sample item, because it cannot read the mock's response: {error}"
+            ),
+            ChangeKind::UsesTools => f.write_str("runs as a Tools Agent, so that the mocked model calls its tools"),
             ChangeKind::LeftOut(why) => write!(f, "was left out, because {}", why.trim_end_matches('.')),
             ChangeKind::Shortened => f.write_str("waits for 10 ms only"),
             ChangeKind::Started => f.write_str("is started by hand, because the file has no trigger"),

@@ -1,4 +1,4 @@
-//! A local endpoint for the nodes that a drill adds to a copy: it tells them the run, and lets two executions pass a node together.
+//! A local endpoint for the nodes that a drill adds to a copy: it tells them the run and its fault, and lets two executions pass a node together.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -29,6 +29,8 @@ struct State {
     run: Mutex<String>,
     /// The request that waits, with its path and the time of its arrival.
     parked: Mutex<Option<(String, Instant, TcpStream)>>,
+    /// The node whose call has met a fault, until it has asked.
+    faulted: Mutex<Option<String>>,
     deliveries: AtomicUsize,
     misses: AtomicUsize,
 }
@@ -69,7 +71,17 @@ impl Control {
         format!("http://127.0.0.1:{}/barrier/{name}", self.port)
     }
 
+    /// Returns the URL that responds with `fault` once a node's call has met one.
+    pub(super) fn fault_url(&self, node: &str) -> String {
+        format!("http://127.0.0.1:{}{}", self.port, fault_path(node))
+    }
+
+    pub(super) fn note_fault(&self, node: Option<&str>) {
+        *self.state.faulted.lock().unwrap_or_else(PoisonError::into_inner) = node.map(fault_path);
+    }
+
     pub(super) fn begin(&self, run: &str) {
+        self.note_fault(None);
         run.clone_into(&mut self.state.run.lock().unwrap_or_else(PoisonError::into_inner));
         self.state.misses.store(0, Ordering::Relaxed);
     }
@@ -78,6 +90,13 @@ impl Control {
         self.state.deliveries.fetch_add(1, Ordering::Relaxed);
         Delivery(Arc::clone(&self.state))
     }
+}
+
+fn fault_path(node: &str) -> String {
+    format!(
+        "/fault/{}",
+        percent_encoding::utf8_percent_encode(node, percent_encoding::NON_ALPHANUMERIC)
+    )
 }
 
 async fn serve(mut stream: TcpStream, state: Arc<State>) {
@@ -89,6 +108,14 @@ async fn serve(mut stream: TcpStream, state: Arc<State>) {
         .is_ok_and(|line| line.is_some_and(|line| !line.is_empty()))
     {}
     let path = first.split(' ').nth(1).unwrap_or_default().to_owned();
+    if path.starts_with("/fault/") {
+        let own = state
+            .faulted
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take_if(|faulted| *faulted == path);
+        return respond(&stream, if own.is_some() { "fault" } else { "none" });
+    }
     if !path.starts_with("/barrier/") {
         return respond(&stream, &state.run.lock().unwrap_or_else(PoisonError::into_inner));
     }

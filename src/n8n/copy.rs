@@ -73,6 +73,15 @@ pub(super) fn copy(bundle: &Bundle, at: usize, variant: &Variant, target: &Targe
             output.unwrap_or_default(),
         );
     }
+    for (node, item) in &member.completed {
+        let compared = compared(&member.flow, node, &|node| member.is_aim(node));
+        complete(
+            &mut flow,
+            node,
+            &stub(item, &compared, &files, target.control),
+            target.control,
+        );
+    }
     for node in &mut flow.nodes {
         link(node, member, at, target);
         if node["retryOnFail"] == true {
@@ -269,6 +278,26 @@ return $input.all().map((input, item) => ({{
   json: {{...sample, ...Object.fromEntries(Object.entries(input.json).filter(isKept))}}, binary: {{...{files}, ...input.binary}}, pairedItem: {{item}}
 }}));"
     )
+}
+
+/// Lets a node go on after its error, into a script that gives its sample. If the error was the drill's fault, the script fails in its place.
+fn complete(flow: &mut Flow, node: &str, script: &str, control: &Control) {
+    let (added, url, error) = (
+        format!("{ADDED}response of {node}"),
+        json!(control.fault_url(node)),
+        json!(format!("The call of {node} failed")),
+    );
+    let script =
+        format!("if (await this.helpers.httpRequest({{url: {url}}}) === 'fault') throw new Error({error});\n{script}");
+    flow.add(&added, "n8n-nodes-base.code", 2.0, &json!({"jsCode": script}));
+    flow.connections[&added]["main"] = json!([flow.connections[node]["main"][0]
+        .as_array()
+        .cloned()
+        .unwrap_or_default()]);
+    flow.lead(node, "main", &[added]);
+    flow.node_mut(node)
+        .into_iter()
+        .for_each(|node| node["onError"] = json!("continueRegularOutput"));
 }
 
 /// Returns a node that evaluates the expressions which decide what another node finds.

@@ -100,6 +100,7 @@ fn made_up(all: &[Value], name: &str, variables: &Variables, rsa_key: &dyn Fn() 
         "httpQueryAuth" => json!({"name": "key", "value": "fake"}),
         "httpCustomAuth" => json!({"json": "{\"headers\": {\"Authorization\": \"Bearer fake\"}}"}),
         "discordWebhookApi" => json!({"webhookUri": "https://discord.com/api/webhooks/1/fake"}),
+        "qdrantApi" => json!({"qdrantUrl": "https://cluster.cloud.qdrant.io"}),
         "supabaseApi" => json!({"host": "https://project.supabase.co", "serviceRole": "fake"}),
         "twilioApi" => json!({"authType": "authToken", "accountSid": "ACfake", "authToken": "fake"}),
         "whatsAppApi" => json!({"accessToken": "fake", "businessAccountId": "1"}),

@@ -27,6 +27,8 @@ pub(super) struct Execution {
     pub(super) member: usize,
     /// The nodes that gave an item with any field.
     pub(super) productive: BTreeSet<String>,
+    /// The nodes during whose runs a mock counted a write.
+    pub(super) writers: BTreeSet<String>,
     /// The items of the added nodes, by the rest of their names.
     pub(super) added: BTreeMap<String, Vec<Value>>,
     pub(super) status: String,

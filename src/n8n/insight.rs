@@ -10,9 +10,9 @@ use super::bundle::Bundle;
 use super::change::{Change, ChangeKind};
 use super::copy::{RETRY_PAUSE, SHORT_TIMEOUT, Variant};
 use super::execution::Execution;
-use super::flow::{name, service};
+use super::flow::{continues, name, service};
 use super::plan::Origin;
-use super::store::{is_unseen, keeps_history, uses_server};
+use super::store::{is_unexplained, is_unseen, keeps_history, uses_server};
 use super::workflow::NodeRole;
 use crate::terminal::printable;
 
@@ -202,7 +202,7 @@ impl Insight {
     /// Returns whether equal calls may be equal only because their samples are.
     pub(crate) fn has_samples(&self) -> bool {
         let has = |member: &super::bundle::Member| {
-            !member.pins.is_empty() || member.samples.counts().any(|(_, rows)| rows > 1)
+            !member.pins.is_empty() || !member.completed.is_empty() || member.samples.counts().any(|(_, rows)| rows > 1)
         };
         let asks_model = self
             .bundle
@@ -218,20 +218,31 @@ impl Insight {
             })
     }
 
-    /// Returns the replaced node that may have stopped the second run before the call of this time.
-    pub(crate) fn replaced_guard_at(&self, time: OffsetDateTime) -> Option<String> {
+    /// Returns the replaced node that may have stopped a repeat of the call of this time, and whether it may even do so within one execution.
+    pub(crate) fn replaced_guard_at(&self, time: OffsetDateTime) -> Option<(String, bool)> {
         let nodes = self.nodes_at(time);
-        let is_behind = |member: usize, change: &Change| {
-            let flow = &self.bundle.members[member].flow;
-            !nodes.is_empty()
-                && nodes
+        let is_before = |(member, change): &(usize, &Change)| {
+            let flow = &self.bundle.members[*member].flow;
+            nodes.is_empty()
+                || nodes
                     .iter()
-                    .all(|node| node.member == member && !flow.leads(&change.node, node.name()))
+                    .any(|node| node.member != *member || flow.leads(&change.node, node.name()))
         };
-        let mut guards = self
+        let is_in_loop = |(member, change): &(usize, &Change)| {
+            let flow = &self.bundle.members[*member].flow;
+            nodes.iter().any(|node| {
+                node.member == *member
+                    && continues(node.json)
+                    && node.json["retryOnFail"] != true
+                    && flow.leads(node.name(), &change.node)
+            })
+        };
+        let guard = self
             .changes()
-            .filter(|(member, change)| change.is_guard && !is_behind(*member, change));
-        guards.next().map(|(_, change)| change.to_string())
+            .filter(|(_, change)| change.is_guard)
+            .filter(is_before)
+            .max_by_key(is_in_loop)?;
+        Some((guard.1.to_string(), is_in_loop(&guard)))
     }
 
     /// Returns why a drill without a duplicate says nothing about the file: a guard, read or write was replaced, or never ran.
@@ -247,7 +258,16 @@ impl Insight {
                 change.kind,
                 ChangeKind::Sampled(_) | ChangeKind::LeftOut(_) | ChangeKind::GoesOn(_)
             );
-            change.is_guard || is_unknown || (is_replaced && is_write)
+            // A guard only matters to a second run. But nobody knows what a database holds, or what a fork tests that reads no item.
+            let is_opaque = node.is_some_and(uses_server)
+                || member.flow.original["nodes"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .any(|own| own["name"] == *change.node && is_unexplained(own));
+            let is_guard = change.is_guard && (self.bundle.runs_again() || is_opaque);
+            let has_run = self.has_run(*at, &change.node) || member.flow.before(&change.node).is_empty();
+            has_run && (is_guard || is_unknown || (is_replaced && is_write))
         };
         let replaced = self.changes().find(decides).map(|(_, change)| format!("{change}."));
         let waiting = || {
@@ -314,10 +334,7 @@ impl Insight {
                         .iter()
                         .filter(|node| service(node) == "executeWorkflowTrigger");
                     next.extend(triggers.map(|trigger| (*callee, name(trigger))));
-                } else if member.writes.iter().any(|write| write == node)
-                    && json["disabled"] != true
-                    && !self.has_run(at, node)
-                {
+                } else if member.writes.iter().any(|write| write == node) && !self.has_run(at, node) {
                     found.push((node.to_owned(), json["retryOnFail"] == true));
                 }
             }

@@ -55,6 +55,10 @@ pub(super) fn before_a_run(flow: &mut Flow, types: &NodeTypes, version: &str) ->
     let mut changes = Vec::new();
     let names: Vec<String> = flow.names().map(str::to_owned).collect();
     for name in names {
+        let has_tools = flow
+            .helpers(&name)
+            .iter()
+            .any(|helper| flow.connections[*helper]["ai_tool"].is_array());
         let Some(node) = flow.node_mut(&name) else { continue };
         let is_off = node["disabled"] == true;
         let mut change = |kind| changes.push(Change::new(&name, kind));
@@ -86,6 +90,16 @@ pub(super) fn before_a_run(flow: &mut Flow, types: &NodeTypes, version: &str) ->
         }
         match short_kind(node) {
             _ if is_off => {}
+            "agent"
+                if has_tools
+                    && matches!(
+                        types.text(node, "agent").as_str(),
+                        "conversationalAgent" | "reActAgent" | "openAiFunctionsAgent"
+                    ) =>
+            {
+                node["parameters"]["agent"] = json!("toolsAgent");
+                change(ChangeKind::UsesTools);
+            }
             "memoryPostgresChat" | "memoryRedisChat" | "memoryMongoDbChat" => {
                 node["type"] = json!("@n8n/n8n-nodes-langchain.memoryBufferWindow");
                 node["typeVersion"] = json!(1.3);
@@ -210,7 +224,11 @@ fn filling(node: &Value, property: &Property) -> Option<Value> {
     let own = &node["parameters"][name];
     let given = if own.is_null() { &property.default } else { own };
     let text = if given.is_object() { &given["value"] } else { given };
-    let is_empty = text.is_null() || text == "" || text == "=";
+    let is_empty = text.is_null() || text == "" || text == "=" || text.as_array().is_some_and(Vec::is_empty);
+    if property.kind == "resourceMapper" {
+        return (own.is_object() && own["mappingMode"].is_null())
+            .then(|| json!({"mappingMode": "autoMapInputData", "value": {}, "schema": []}));
+    }
     let text = text.as_str().unwrap_or_default();
     let literal = Some(text.trim_start_matches('=')).filter(|literal| !literal.is_empty() && !text.contains("{{"));
     let lower = name.to_ascii_lowercase();
@@ -247,6 +265,7 @@ fn filling(node: &Value, property: &Property) -> Option<Value> {
             Value::Null => json!(id),
             first => first.clone(),
         }),
+        "multiOptions" => Some(json!([property.options[0]["value"].as_str().unwrap_or(id)])),
         "string" if lower.ends_with("id") => Some(json!(id)),
         "string" => Some(made(name)),
         "number" => Some(json!(1)),

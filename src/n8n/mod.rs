@@ -50,8 +50,8 @@ pub(crate) use self::plan::{Case, Library, NoCase};
 pub use self::process::N8n;
 pub use self::source::WorkflowSource;
 pub(crate) use self::source::{fuzz, parse_event};
-pub(crate) use self::workflow::Start;
 pub use self::workflow::{NodeRole, RunEnd, Workflow};
+pub(crate) use self::workflow::{ONLY_READS, Start};
 
 /// Returns whether n8n calls a host by itself, for telemetry and news.
 pub(crate) fn is_own_host(host: &str) -> bool {

@@ -12,6 +12,18 @@ use super::flow::{kind, short_kind};
 /// How deep one default may depend on others.
 const MAX_DEPTH: u8 = 5;
 
+/// Parts of the URLs at which the scripted model responds.
+const MODEL_URLS: [&str; 8] = [
+    "/chat/completions",
+    "api.anthropic.com/v1/messages",
+    ":generateContent",
+    "api.openai.com/v1/completions",
+    "api.openai.com/v1/responses",
+    "api.openai.com/v1/embeddings",
+    "api.openai.com/v1/images/",
+    "api.openai.com/v1/audio/",
+];
+
 /// All kinds of nodes and credentials that an n8n has. A node's description is parsed only when a workflow uses it.
 #[derive(Debug, Default)]
 pub(super) struct Catalog {
@@ -198,9 +210,11 @@ impl NodeTypes {
         match name {
             "httpRequest" | "httpRequestTool" => {
                 let method = ["method", "requestMethod"].map(|name| kind.value(node, name, 0));
-                !method
-                    .iter()
-                    .any(|method| matches!(method.as_str(), Some("GET" | "HEAD" | "OPTIONS")))
+                let url = node["parameters"]["url"].as_str().unwrap_or_default();
+                !MODEL_URLS.iter().any(|part| url.contains(part))
+                    && !method
+                        .iter()
+                        .any(|method| matches!(method.as_str(), Some("GET" | "HEAD" | "OPTIONS")))
             }
             "respondToWebhook" | "form" | "wait" | "crypto" | "jwt" | "n8n" | "rssFeedRead" => false,
             _ => !kind.credentials.is_empty() && !self.reads(node),

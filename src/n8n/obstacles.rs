@@ -6,7 +6,7 @@ use super::bundle::Member;
 use super::change::{Change, ChangeKind};
 use super::event::item;
 use super::execution::Execution;
-use super::flow::{Flow, short_kind};
+use super::flow::{Flow, continues, short_kind};
 use super::fork::{is_fork, output_towards};
 use super::mending::replace_ids;
 use super::node_type::NodeTypes;
@@ -37,7 +37,10 @@ impl Member {
                 .without_errors_from(node)
                 .into_iter()
                 .any(|next| is_aim(next) && !execution.ran(next));
-            let is_wanted = is_update || (misses_aim && !(execution.has_written && guards.is_log(node)));
+            let is_needed = misses_aim && !(execution.has_written && guards.is_log(node));
+            let is_wanted = is_update
+                || is_needed
+                || (execution.failed.is_some() && !guards.is_log(node) && !guards.reads_state(node));
             is_wanted && samples.let_find(guards, node, &is_aim)
         })
     }
@@ -87,11 +90,25 @@ impl Member {
             // Or a node never ends, because it asks for one page after the other.
             let is_busy = |name: &&str| {
                 !execution.ran(name)
-                    && self.can_stub(types, name)
-                    && self.flow.before(name).into_iter().any(|node| execution.ran(node))
+                    && self.flow.before(name).into_iter().any(|node| {
+                        execution
+                            .items
+                            .get(node)
+                            .is_some_and(|items| items.iter().any(|count| *count > 0))
+                    })
             };
-            let busy = self.flow.names().find(is_busy)?.to_owned();
-            return Some(self.stub(types, &busy, "it did not end".to_owned()));
+            let busy = self
+                .flow
+                .names()
+                .filter(is_busy)
+                .min_by_key(|name| !self.can_stub(types, name))?
+                .to_owned();
+            let why = "it did not end".to_owned();
+            return if self.can_stub(types, &busy) {
+                Some(self.stub(types, &busy, why))
+            } else {
+                self.leave_out(types, &busy, why)
+            };
         }
         if let Some(waiting) = execution.waiting.as_ref().filter(|name| self.can_stub(types, name)) {
             return Some(self.stub(
@@ -104,7 +121,45 @@ impl Member {
             .failed
             .as_ref()
             .filter(|name| self.flow.node(name).is_some())?;
-        self.after_error(types, failed, execution.errors.get(failed).map_or("", String::as_str))
+        let error = execution.errors.get(failed).map_or("", String::as_str);
+        let is_plain = self.flow.node(failed).is_some_and(|node| node["retryOnFail"] != true)
+            && root_of(&self.flow, failed).is_none();
+        if is_plain
+            && execution.writers.contains(failed)
+            && !self.calls.contains_key(failed)
+            && !self.completed.contains_key(failed)
+        {
+            self.completed
+                .insert(failed.clone(), item(&self.flow, failed, &|node| self.is_aim(node)));
+            return Some(Change::new(failed, ChangeKind::Completed(error.to_owned())));
+        }
+        self.after_error(types, failed, error)
+    }
+
+    fn leave_out(&mut self, types: &NodeTypes, name: &str, why: String) -> Option<Change> {
+        let node = self
+            .flow
+            .node_mut(name)
+            .filter(|node| node["disabled"] != true && !types.is_trigger(node))?;
+        node["disabled"] = json!(true);
+        self.completed.remove(name);
+        Some(Change::new(name, ChangeKind::LeftOut(why)))
+    }
+
+    /// Returns the nearest node before another that made its items and can be replaced.
+    fn source_of(&self, types: &NodeTypes, name: &str) -> Option<&str> {
+        let before = |name: &str| self.flow.before(name).into_iter().next();
+        let mut chain = std::iter::successors(before(name), |name| before(name)).take(self.flow.nodes.len());
+        let is_routing = |name: &&str| {
+            self.flow.outputs(name).len() > 1
+                || self
+                    .flow
+                    .node(name)
+                    .is_some_and(|node| is_fork(node) || short_kind(node) == "noOp")
+        };
+        chain
+            .find(|name| !is_routing(name))
+            .filter(|name| self.can_stub(types, name))
     }
 
     fn after_error(&mut self, types: &NodeTypes, failed: &str, error: &str) -> Option<Change> {
@@ -142,43 +197,36 @@ impl Member {
         }
         let is_checked = error.contains("has issues") || error.contains("have issues");
         // A write may fail because of what it was given. Then it gets all that it reads.
-        let sources = self.flow.before(root.as_deref().unwrap_or(failed)).into_iter();
-        let is_usable = |name: &&str| {
-            self.can_stub(types, name)
-                && self.flow.outputs(name).len() == 1
-                && !self.flow.node(name).is_some_and(is_fork)
-        };
-        if let Some(source) = { sources }
-            .find(is_usable)
-            .filter(|_| !is_checked && !is_tool)
-            .map(str::to_owned)
-        {
+        let source = self.source_of(types, root.as_deref().unwrap_or(failed));
+        if let Some(source) = source.filter(|_| !is_checked && !is_tool).map(str::to_owned) {
             return Some(self.stub(
                 types,
                 &source,
                 format!("\"{failed}\" could not use what it gave: {error}"),
             ));
         }
-        let goes_on = self.is_write(failed) && !is_checked && node["onError"] != GOES_ON;
-        let kind = if goes_on {
-            ChangeKind::GoesOn(error.to_owned())
-        } else {
-            ChangeKind::LeftOut(format!("it failed: {error}"))
-        };
-        let change = Change {
-            is_guard: false,
-            ..self.change(types, failed, kind)
-        };
-        let node = self
-            .flow
-            .node_mut(failed)
-            .filter(|node| node["disabled"] != true && !types.is_trigger(node))?;
-        if goes_on {
-            (node["onError"], node["retryOnFail"]) = (json!(GOES_ON), json!(false));
-        } else {
-            node["disabled"] = json!(true);
+        if !self.is_write(failed) || is_checked || node["onError"] == GOES_ON || self.completed.contains_key(failed) {
+            return self.leave_out(types, failed, format!("it failed: {error}"));
         }
-        Some(change)
+        let node = self.flow.node_mut(failed)?;
+        (node["onError"], node["retryOnFail"]) = (json!(GOES_ON), json!(false));
+        Some(Change::new(failed, ChangeKind::GoesOn(error.to_owned())))
+    }
+
+    /// Takes an HTTP Request for a read if its mock did, as for a GraphQL query.
+    pub(super) fn drop_reads(&mut self, execution: &Execution) {
+        let is_read = |write: &String| {
+            let is_request = self.flow.node(write).is_some_and(|node| {
+                matches!(short_kind(node), "httpRequest" | "graphql") && node["disabled"] != true && !continues(node)
+            });
+            is_request
+                && execution.ran(write)
+                && !execution.errors.contains_key(write)
+                && !execution.writers.contains(write)
+        };
+        let reads: Vec<_> = self.writes.iter().filter(|write| is_read(write)).cloned().collect();
+        self.writes.retain(|write| !reads.contains(write));
+        self.aims.retain(|aim| !reads.contains(aim));
     }
 
     /// Leads an execution on that ended well before its writes.

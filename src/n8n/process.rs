@@ -201,7 +201,10 @@ impl N8n {
         let options = options.filter(|hook| hook.ends_with("/node.cjs\"")).unwrap_or_default();
         let loopback = folder.join("loopback.cjs");
         std::fs::write(&loopback, include_str!("loopback.cjs"))?;
-        command.env("NODE_OPTIONS", format!("{options} --require {}", Value::from(loopback.to_string_lossy())));
+        command.env(
+            "NODE_OPTIONS",
+            format!("{options} --require {}", Value::from(loopback.to_string_lossy())),
+        );
         command.envs([
             ("HOME", home.as_str()),
             ("N8N_USER_FOLDER", &home),

@@ -4,12 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::Method;
+use serde_json::Value;
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
 
 use super::N8nError;
 use super::bundle::Bundle;
 use super::copy::Variant;
 use super::execution::Execution;
-use super::flow::name;
+use super::flow::{list, name};
 use super::plan::Library;
 use super::process::N8n;
 use super::seeds::{objects, tables};
@@ -43,7 +46,10 @@ struct Seen {
     /// The executions that the event caused, the trigger's first.
     own: Vec<Execution>,
     sweeps: Vec<Execution>,
+    /// Whether a node wrote that the event should reach.
     has_written: bool,
+    /// Whether anything did, such as a script or a model's node that uploads a file.
+    has_other_write: bool,
 }
 
 impl Rehearsal<'_> {
@@ -119,7 +125,10 @@ impl Rehearsal<'_> {
         } else {
             self.source.timeout
         };
-        let before = self.writes().await?;
+        let (_, newest) = self
+            .suite
+            .json(Method::GET, "/_events?order=newest&limit=1", None)
+            .await?;
         let watch = Watch::new(Arc::clone(self.n8n), self.suite.clone(), self.bundle, copies, &digits);
         let status = watch.deliver(self.bundle, 0, limit).await?.status;
         watch.settle(limit).await?;
@@ -130,33 +139,48 @@ impl Rehearsal<'_> {
         }
         let mut sweeps = watch.executions().await.split_off(own.len());
         watch.close().await?;
-        let is_write = |execution: &Execution, node: &str| {
+        let writes = self.writes_since(&newest["next"]).await?;
+        for execution in own.iter_mut().chain(&mut sweeps) {
+            let runs = execution
+                .runs
+                .iter()
+                .filter(|run| writes.iter().any(|time| (run.from..=run.to).contains(time)));
+            execution.writers = runs.map(|run| run.node.clone()).collect();
+            self.bundle.members[execution.member].drop_reads(execution);
+        }
+        let is_aim = |execution: &Execution, node: &str| {
             let member = &self.bundle.members[execution.member];
-            member.is_aim(node) && !member.calls.contains_key(node) && !execution.errors.contains_key(node)
+            member.is_aim(node) && !member.calls.contains_key(node)
         };
         let has_aim = own
             .iter()
             .chain(&sweeps)
-            .any(|execution| execution.items.keys().any(|node| is_write(execution, node)));
-        let has_written = self.writes().await? > before && (has_aim || !self.is_aimed);
+            .any(|execution| execution.writers.iter().any(|node| is_aim(execution, node)));
         own.iter_mut()
             .chain(&mut sweeps)
-            .for_each(|execution| execution.has_written = has_written);
+            .for_each(|execution| execution.has_written = has_aim);
         Ok(Seen {
             digits,
             status,
             own,
             sweeps,
-            has_written,
+            has_written: has_aim,
+            has_other_write: !writes.is_empty(),
         })
     }
 
-    /// Returns the number of effects so far. Asking a model changes nothing.
-    async fn writes(&self) -> Result<u64, N8nError> {
-        let (_, stats) = self.suite.json(Method::GET, "/_stats", None).await?;
-        let effects = stats["effects"].as_object().into_iter().flatten();
-        let writes = effects.filter(|(kind, _)| !matches!(kind.as_str(), "completion" | "embedding"));
-        Ok(writes.filter_map(|(_, count)| count.as_u64()).sum())
+    /// Returns when the calls arrived that changed something. Asking a model does not.
+    async fn writes_since(&self, revision: &Value) -> Result<Vec<OffsetDateTime>, N8nError> {
+        let path = format!(
+            "/_events?since={}&limit=1000&summary=true&body_bytes=0",
+            revision.as_u64().unwrap_or_default()
+        );
+        let (_, page) = self.suite.json(Method::GET, &path, None).await?;
+        let writes = list(&page["events"])
+            .filter(|event| list(&event["summary"]["changes"]).any(|change| change["category"] != "cost"));
+        Ok(writes
+            .filter_map(|event| OffsetDateTime::parse(event["arrived"].as_str()?, &Rfc3339).ok())
+            .collect())
     }
 
     /// Learns what the nodes looked for. Returns whether the next run finds more.
@@ -239,7 +263,11 @@ impl Rehearsal<'_> {
         let flow = &self.bundle.members[first.member].flow;
         let is_end = |name: &&str| !flow.outputs(name).iter().flatten().any(|next| first.ran(next));
         let ends: Vec<&str> = first.items.keys().map(String::as_str).filter(is_end).collect();
-        (!seen.has_written).then(|| format!("it reaches none of its writes, and ends at {}", ends.join(", ")))
+        let is_reached = seen.has_written
+            || (seen.has_other_write
+                && !self.is_aimed
+                && self.bundle.members.iter().all(|member| member.writes.is_empty()));
+        (!is_reached).then(|| format!("it reaches none of its writes, and ends at {}", ends.join(", ")))
     }
 }
 

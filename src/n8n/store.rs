@@ -56,6 +56,13 @@ pub(super) fn is_unseen(node: &Value) -> bool {
     node["disabled"] != true && (keeps_history(node) || uses_server(node) || service(node) == "dataTable")
 }
 
+/// Returns whether a fork decides by something else than items and the time.
+pub(super) fn is_unexplained(node: &Value) -> bool {
+    let all = node["parameters"].to_string();
+    let known = ["json", "$now", "$today", "Date", "$runIndex", "$input", "$binary"];
+    matches!(short_kind(node), "if" | "switch" | "filter") && !known.iter().any(|word| all.contains(word))
+}
+
 /// Returns the query of a database node in lower case, without its comments.
 pub(super) fn sql(node: &Value) -> String {
     let query = node["parameters"]["query"].as_str().unwrap_or_default().to_lowercase();
@@ -254,12 +261,7 @@ impl<'g> Guards<'g> {
         let decides = is_fork(node) || self.fork_follows(replaced);
         let may_have_failed =
             |source: &str| self.access(source).writes && self.flow.node(source).is_some_and(continues);
-        let all = node["parameters"].to_string();
-        let is_unexplained = is_fork(node)
-            && !["json", "$now", "$today", "Date", "$runIndex", "$input", "$binary"]
-                .iter()
-                .any(|word| all.contains(word));
-        is_unexplained
+        is_unexplained(node)
             || sources.into_iter().any(|source| {
                 self.reads_state(source)
                     || (decides && (is_lookup(source) || is_call(source) || may_have_failed(source)))

@@ -20,6 +20,9 @@ use super::watch::{Delivered, Watch};
 use super::{N8nError, credentials};
 use crate::client::SuiteClient;
 
+/// Why a workflow needs no drill although it sends POST requests.
+pub(crate) const ONLY_READS: &str = "its requests only read, so nothing can happen twice";
+
 /// A workflow that is ready to run.
 #[derive(Debug)]
 pub struct Workflow {
@@ -77,16 +80,17 @@ impl Workflow {
         let cases = library.cases(0, true);
         let cases =
             cases.map_err(|(NoCase::Skipped(why) | NoCase::Unusable(why))| N8nError::File(format!("{name}: {why}")))?;
-        Self::prepare_case(n8n, &library, &cases[0], suite).await
+        let prepared = Self::prepare_case(n8n, &library, &cases[0], suite).await?;
+        prepared.ok_or_else(|| N8nError::File(format!("{name}: {ONLY_READS}")))
     }
 
-    /// Does the same for one trigger of a set of workflows.
+    /// Does the same for one trigger of a set of workflows. Returns nothing if its requests turn out to be reads.
     pub(crate) async fn prepare_case(
         n8n: Arc<N8n>,
         library: &Library,
         case: &Case,
         suite: SuiteClient,
-    ) -> Result<Self, N8nError> {
+    ) -> Result<Option<Self>, N8nError> {
         let source = &library.given[case.workflow].source;
         let failed = |why: String| N8nError::File(format!("{}: {why}", source.name));
         n8n.revive().await?;
@@ -105,6 +109,9 @@ impl Workflow {
         };
         rehearsal.replace_servers(library).map_err(failed)?;
         let reached = rehearsal.reach().await?;
+        if reached.is_err() && bundle.members.iter().all(|member| member.writes.is_empty()) {
+            return Ok(None);
+        }
         let changes: Vec<_> = bundle
             .members
             .iter()
@@ -121,7 +128,7 @@ impl Workflow {
                 format!("{why}. These changes did not help:{tried}")
             })
         })?;
-        Ok(Self {
+        Ok(Some(Self {
             timeout: source.timeout,
             insight: Arc::new(Insight::new(bundle, source.has_own_suite)),
             stage: stage.into(),
@@ -130,7 +137,7 @@ impl Workflow {
             changes,
             suite,
             n8n,
-        })
+        }))
     }
 
     /// Runs the workflow once for the event with these digits, and waits for its end.
@@ -228,6 +235,13 @@ impl Workflow {
             self.insight.note(&watch.digits, watch.executions().await);
         }
         Ok(is_idle)
+    }
+
+    /// Tells the copy that a fault has met a call of the node which made the call of this time.
+    pub(crate) fn note_fault(&self, time: OffsetDateTime) {
+        self.n8n
+            .control
+            .note_fault(self.insight.nodes_at(time).first().map(super::insight::Node::name));
     }
 
     /// Kills n8n as a crash does.

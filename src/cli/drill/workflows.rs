@@ -100,6 +100,17 @@ impl Drill {
             }
             series.workflow(*at, is_chosen).await?;
         }
+        if let Some((subject, why)) = series
+            .set
+            .skipped
+            .last()
+            .filter(|_| is_chosen && series.set.drills().is_empty())
+            .cloned()
+        {
+            series
+                .set
+                .add(subject.clone(), DrillOutcome::of_failure(&located(&subject.file, &why)));
+        }
         if series.set.drills().is_empty() && self.file.trigger.is_some() {
             return Err(CommandError::Usage(
                 "--trigger names no trigger that brings work".to_owned(),
@@ -185,7 +196,12 @@ impl Series<'_, '_> {
     /// Drills a trigger, and while nothing happens twice, the branches that its event did not take. Returns whether a sweeper wrote.
     async fn trigger(&mut self, at: usize, case: &Case, has_others: bool) -> Result<bool, CommandError> {
         let given = &self.library.given[at];
-        let (mut outcome, mut unreached) = self.case(at, case, has_others).await?;
+        let Some((mut outcome, mut unreached)) = self.case(at, case, has_others).await? else {
+            self.set
+                .skipped
+                .push((subject(given, Some(case)), n8n::ONLY_READS.to_owned()));
+            return Ok(false);
+        };
         let is_whole = self.drill.only.is_empty() && case.reach.is_empty() && given.source.event.is_none();
         let mut is_open = is_whole && outcome.verdict() != Verdict::Duplicate;
         unreached.sort_by_key(|(_, retries)| !retries);
@@ -197,7 +213,9 @@ impl Series<'_, '_> {
             let mut branch = case.clone();
             branch.reach.push(node.clone());
             tried.push(node.clone());
-            let (other, left) = self.case(at, &branch, has_others).await?;
+            let Some((other, left)) = self.case(at, &branch, has_others).await? else {
+                continue;
+            };
             // A branch that only a replaced guard leads to may be one that no event takes.
             if other.verdict() != Verdict::Inconclusive {
                 unreached.retain(|write| left.contains(write));
@@ -214,12 +232,13 @@ impl Series<'_, '_> {
         Ok(has_swept)
     }
 
-    async fn case(&mut self, at: usize, case: &Case, has_others: bool) -> Result<Drilled, CommandError> {
+    /// Returns nothing if the trigger turns out to write nothing.
+    async fn case(&mut self, at: usize, case: &Case, has_others: bool) -> Result<Option<Drilled>, CommandError> {
         let failed = |text: &str| {
-            Ok((
+            Ok(Some((
                 DrillOutcome::of_failure(&printable_lines(&secrets::clean(text))),
                 Vec::new(),
-            ))
+            )))
         };
         if self.is_stopped {
             return failed(NOT_TRIED);
@@ -240,7 +259,8 @@ impl Series<'_, '_> {
             prepared,
             firewall.and_then(|firewall| blocked_note(firewall.blocked().keys())),
         ) {
-            (Ok(workflow), _) => Arc::new(workflow),
+            (Ok(Some(workflow)), _) => Arc::new(workflow),
+            (Ok(None), _) => return Ok(None),
             (Err(error), Some(note)) => return failed(&format!("{error}\n{note}")),
             (Err(error), None) => return failed(&error.to_string()),
         };
@@ -261,7 +281,7 @@ impl Series<'_, '_> {
         } else {
             workflow.insight.unreached()
         };
-        Ok((outcome, unreached))
+        Ok(Some((outcome, unreached)))
     }
 
     /// Returns the arguments that name this drill and the files that it needs, and no others.

@@ -10,6 +10,16 @@ use crate::n8n::flow::{list, service, text};
 
 pub(super) fn records(all: &[Subject]) -> Vec<Seed> {
     let mut seeds = notion(all);
+    let schemas = all
+        .iter()
+        .filter(|one| service(&one.node) == "airtable" && one.node["parameters"]["operation"] == "getSchema");
+    for base in schemas
+        .map(|one| text(&one.node["parameters"]["base"]))
+        .filter(|base| !base.contains("{{"))
+    {
+        let table = json!({"base": base, "name": "Orders", "fields": [{"id": "fld17", "name": "Name", "type": "singleLineText"}]});
+        seeds.push(Seed::new("airtable", "tables", format!("tbl{base}"), table));
+    }
     let rows = all
         .iter()
         .flat_map(|subject| subject.rows.iter().map(move |row| (&subject.node, row)));
