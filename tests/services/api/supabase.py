@@ -137,3 +137,15 @@ def test_now_is_the_time_and_an_empty_filter_changes_no_row(mock):
     same(mock.get("/rest/v1/leases", query={"at": "lt.2999-01-01"})["*.id"], [1])
     mock.marked(PATCH("/rest/v1/leases?id=", {"at": None}))
     mock.expect({"record": 1})
+
+
+def test_a_vector_store_inserts_each_time_and_searches_by_reading(mock):
+    for _ in range(2):
+        mock.post("/rest/v1/documents", [{"content": "a", "embedding": [1, 0], "metadata": {}}], headers=MERGE, status=201)
+    search = {"query_embedding": [1, 0], "match_count": 4, "filter": {}}
+    same(mock.post("/rest/v1/rpc/match_documents", search).json, [])
+    mock.expect({"record": 2}, duplicates=1, read=1)
+    same(mock.unmodelled(), [])
+    mock.marked(POST("/rest/v1/rpc/match_documents", search | {"filter": {"file": "a"}}))
+    mock.marked(POST("/rest/v1/rpc/match_payment", {"order": 1}))
+    mock.expect({"record": 2, "request": 1})
