@@ -183,17 +183,14 @@ impl DrillOutcome {
         }
     }
 
-    /// Notes the writes that no drill has reached, each with whether it has Retry On Fail. One of those is too likely a duplicate to pass.
-    pub(crate) fn leave_unreached(&mut self, writes: &[(String, bool)]) {
+    /// Notes the writes that no drill has reached, each with whether it has Retry On Fail. If the drill has tried to reach them, one of those
+    /// is too likely a duplicate to pass.
+    pub(crate) fn leave_unreached(&mut self, writes: &[(String, bool)], has_tried: bool) {
         self.unreached = writes
             .iter()
             .map(|(node, _)| format!("\"{}\"", printable(node)))
             .collect();
-        if let Some(at) = writes
-            .iter()
-            .position(|(_, retries)| *retries)
-            .filter(|_| self.is_whole)
-        {
+        if let Some(at) = writes.iter().position(|(_, retries)| *retries).filter(|_| has_tried) {
             let text = format!(
                 "{} writes with Retry On Fail, and no event reached it.",
                 self.unreached[at]

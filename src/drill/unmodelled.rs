@@ -84,6 +84,7 @@ pub(super) fn update_without_match<'r>(run: &'r Run, assumptions: &[Assumption])
         is_empty
             && summary.transport == Transport::Http
             && path(update).0 != "DELETE"
+            && !update.operation.contains("delete")
             && update.mentions(&run.id)
             && !run.requests.iter().any(is_made_up_for)
             && !is_excused(assumptions, &summary.endpoint)

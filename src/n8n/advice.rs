@@ -127,11 +127,36 @@ impl Insight {
                     "{shown}: two executions at once both look before {writer}. {holds}. Make the check and its record one atomic step, such as an insert under a unique key."
                 )
             }
-            _ if let Some(removal) = guards.writers(own).find(is_removal) => format!(
-                "{}: it removes the claim of {}, so a later delivery passes again. Keep the claim once {write} may have run.",
-                printable(removal),
-                quoted(own)
-            ),
+            _ if let Some(removal) = guards
+                .writers(own)
+                .find(is_removal)
+                .filter(|_| is_claim || guards.is_log(own)) =>
+            {
+                format!(
+                    "{}: it removes the claim of {}, so a later delivery passes again. Keep the claim once {write} may have run.",
+                    printable(removal),
+                    quoted(own)
+                )
+            }
+            Repeat::AfterFailure
+                if let Some(mark) = guards
+                    .writers(own)
+                    .find(|writer| flow.leads(writer, place.name()) && !later(writer)) =>
+            {
+                let usual = flow.without_errors_from(place.name());
+                match guards.writers(own).filter(later).find(|writer| !usual.contains(writer)) {
+                    Some(reset) => format!(
+                        "{}: it takes back the mark of {} although {write} may have run. Leave the item marked, and {TELL}.",
+                        printable(reset),
+                        quoted(mark)
+                    ),
+                    None => format!(
+                        "{}: what it writes before {write} does not keep {} from finding the item again. Leave out pending items there, and hand one that stays pending to a person.",
+                        printable(mark),
+                        quoted(own)
+                    ),
+                }
+            }
             Repeat::AfterFailure
                 if let Some(mark) = guards.writers(own).filter(|writer| *writer != place.name()).find(later) =>
             {

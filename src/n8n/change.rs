@@ -24,6 +24,8 @@ pub(super) enum ChangeKind {
     GoesOn(String),
     /// It makes its call, and gives a sample item because it cannot read the mock's response.
     Completed(String),
+    /// It writes sample values, because it fails with those of its expressions.
+    FixedValues(String),
     /// An agent calls tools by the model's own means, and not by a format in its prompt.
     UsesTools,
     /// It does nothing.
@@ -80,6 +82,10 @@ impl fmt::Display for Change {
             ChangeKind::Completed(error) => write!(
                 f,
                 "makes its call and then gives a sample item, because it cannot read the mock's response: {error}"
+            ),
+            ChangeKind::FixedValues(error) => write!(
+                f,
+                "writes sample values in place of its expressions, because it failed: {error}"
             ),
             ChangeKind::UsesTools => f.write_str("runs as a Tools Agent, so that the mocked model calls its tools"),
             ChangeKind::LeftOut(why) => write!(f, "was left out, because {}", why.trim_end_matches('.')),

@@ -5,7 +5,7 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::flow::{Flow, short_kind};
-use super::fork::{ABSENT, is_fork, output_towards, wanted};
+use super::fork::{ABSENT, is_fork, output_towards, wanted, wanted_by_script};
 use super::reading::{Hint, Step, put, readings};
 
 /// What stands for `{run}` where JSON needs a number.
@@ -54,6 +54,25 @@ pub(super) fn compared(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> 
             }
         }
     }
+    for (script, node) in flow
+        .by_name()
+        .into_iter()
+        .filter(|(script, _)| comes_from(flow, script, None, name))
+    {
+        let read = readings(&node["parameters"]);
+        for (field, value) in wanted_by_script(node)
+            .into_iter()
+            .filter(|_| flow.from(script).into_iter().any(aims))
+        {
+            let step = Step::Field(field);
+            let known = read.iter().find(|reading| reading.path.last() == Some(&step));
+            put(
+                &mut item,
+                &known.map_or_else(|| vec![step], |reading| reading.path.clone()),
+                value,
+            );
+        }
+    }
     item
 }
 
@@ -67,6 +86,34 @@ pub(super) fn complete(flow: &Flow, name: &str, mut item: Value, sample: Value) 
         .filter(|(caller, _)| comes_from(flow, caller, None, name))
     {
         merge(&mut item, read.clone());
+    }
+    for (splitter, node) in flow
+        .by_name()
+        .into_iter()
+        .filter(|(splitter, _)| comes_from(flow, splitter, None, name))
+    {
+        let field = node["parameters"]["fieldToSplitOut"]
+            .as_str()
+            .filter(|field| !field.starts_with(['=', '$']) && !flow.leads(splitter, name));
+        if let Some(field) = field.filter(|_| splitter != name) {
+            let path: Vec<_> = field
+                .split(',')
+                .next()
+                .unwrap_or_default()
+                .split('.')
+                .map(|part| Step::Field(part.trim().to_owned()))
+                .collect();
+            let element = complete(
+                flow,
+                splitter,
+                compared(flow, splitter, &|_| true),
+                json!({"id": "{run}"}),
+            )
+            .to_string();
+            let elements = ["{run}1", "{run}2"]
+                .map(|run| serde_json::from_str::<Value>(&element.replace("{run}", run)).unwrap_or_default());
+            put(&mut item, &path, json!(elements));
+        }
     }
     let all = flow.by_name().into_iter();
     let all = all.flat_map(|(reader, node)| {
@@ -236,12 +283,18 @@ fn usual(node: &Value) -> Value {
     }
 }
 
+fn is_id(path: &[Step]) -> bool {
+    matches!(path.last(), Some(Step::Field(name)) if words(name).last().is_some_and(|word| word == "id"))
+}
+
 /// Makes a value for a field by the words in its name.
 pub(super) fn value(path: &[Step], hint: Hint) -> Value {
     match hint {
         Hint::Texts => return json!(["Text {run}"]),
         Hint::Objects => return json!([{"id": "{run}", "name": "Ann", "text": "Text {run}"}]),
-        Hint::Number => return json!(17),
+        Hint::Number if !is_id(path) => return json!(17),
+        Hint::Number => return run_number(),
+        Hint::Flag => return json!(true),
         Hint::Address => return json!(ADDRESS),
         Hint::Text | Hint::None => {}
     }
@@ -344,6 +397,21 @@ mod tests {
             "lines": [{"id": "{run}", "name": "Ann", "text": "Text {run}"}],
         });
         assert_eq!(event, json!({"body": body, "headers": {}, "params": {}, "query": {}}));
+    }
+
+    #[test]
+    fn a_list_that_is_split_has_several_elements_with_typed_fields() {
+        let set = json!({"assignments": {"assignments": [{"name": "gift", "type": "boolean", "value": "={{ $json.gift }}"}]}});
+        let file = json!({
+            "nodes": [
+                {"name": "Shop", "type": "n8n-nodes-base.webhook"},
+                {"name": "Lines", "type": "n8n-nodes-base.splitOut", "parameters": {"fieldToSplitOut": "body.lines"}},
+                {"name": "Line", "type": "n8n-nodes-base.set", "parameters": set},
+            ],
+            "connections": {"Shop": {"main": [[{"node": "Lines"}]]}, "Lines": {"main": [[{"node": "Line"}]]}},
+        });
+        let lines = json!([{"id": "{run}1", "gift": true}, {"id": "{run}2", "gift": true}]);
+        assert_eq!(item(&Flow::new("", &file), "Shop", &|_| true)["body"]["lines"], lines);
     }
 
     #[test]

@@ -73,6 +73,39 @@ pub(super) fn wanted(node: &Value, output: usize) -> Vec<Wanted> {
         .collect()
 }
 
+/// Returns the texts that a script wants in the items that it lets pass: `.filter(row => row.json.status === 'ready')`, or
+/// `if (row.json.status !== 'ready') continue`.
+pub(super) fn wanted_by_script(node: &Value) -> Vec<(String, Value)> {
+    let script = node["parameters"]["jsCode"].as_str().unwrap_or_default();
+    let of_statement = |statement: &str| {
+        let skips = ["continue", "return [", "return false", "return null"]
+            .iter()
+            .any(|word| statement.contains(word));
+        let operator = if statement.contains(".filter(") && !skips {
+            "=="
+        } else if skips {
+            "!="
+        } else {
+            return Vec::new();
+        };
+        let comparison = |(at, _): (usize, &str)| {
+            let (left, right) = (
+                statement[..at].trim_end(),
+                statement[at..].trim_start_matches(['!', '=', ' ']),
+            );
+            let quote = right.chars().next().filter(|c| matches!(c, '\'' | '"'))?;
+            let field = left
+                .trim_end_matches([']', '\'', '"'])
+                .rsplit(['.', '\'', '"'])
+                .next()?;
+            let is_field = left.contains(['.', '[']) && !field.is_empty() && !field.contains(['(', ')', '!', '=']);
+            is_field.then(|| (field.to_owned(), json!(right[1..].split(quote).next())))
+        };
+        statement.match_indices(operator).filter_map(comparison).collect()
+    };
+    script.split(';').flat_map(of_statement).collect()
+}
+
 /// The operations that are the opposite of each other.
 const OPPOSITES: [(&str, &str); 14] = [
     ("equal", "notEqual"),
@@ -121,4 +154,33 @@ fn one(left: &Value, operation: Option<&str>, right: &Value, holds: bool) -> Opt
         _ => return None,
     };
     Some(Wanted { text, value })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::wanted_by_script;
+
+    #[test]
+    fn a_script_wants_what_its_filter_keeps_and_its_loop_does_not_skip() {
+        for (script, wanted) in [
+            (
+                "return $input.all().filter(i => i.json.status === 'ready' && i.json['Due day'] == \"Mon\")",
+                json!([["status", "ready"], ["Due day", "Mon"]]),
+            ),
+            (
+                "for (const {json} of items) { if (json.state !== 'new') continue; out.push(json) }",
+                json!([["state", "new"]]),
+            ),
+            ("return items.filter(i => i.json.status !== 'sent')", json!([])),
+            ("if (row.status === 'sent') return []; const a = b.c === 'd'", json!([])),
+        ] {
+            assert_eq!(
+                json!(wanted_by_script(&json!({"parameters": {"jsCode": script}}))),
+                wanted,
+                "{script}"
+            );
+        }
+    }
 }

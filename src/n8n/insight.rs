@@ -213,7 +213,7 @@ impl Insight {
             || self.changes().any(|(_, change)| {
                 matches!(
                     change.kind,
-                    ChangeKind::Filled(_) | ChangeKind::Forced | ChangeKind::GoesOn(_)
+                    ChangeKind::Filled(_) | ChangeKind::FixedValues(_) | ChangeKind::Forced | ChangeKind::GoesOn(_)
                 )
             })
     }
@@ -223,7 +223,8 @@ impl Insight {
         let nodes = self.nodes_at(time);
         let is_before = |(member, change): &(usize, &Change)| {
             let flow = &self.bundle.members[*member].flow;
-            nodes.is_empty()
+            self.bundle.members[*member].writes.contains(&change.node)
+                || nodes.is_empty()
                 || nodes
                     .iter()
                     .any(|node| node.member != *member || flow.leads(&change.node, node.name()))
@@ -265,7 +266,8 @@ impl Insight {
                     .into_iter()
                     .flatten()
                     .any(|own| own["name"] == *change.node && is_unexplained(own));
-            let is_guard = change.is_guard && (self.bundle.runs_again() || is_opaque);
+            let is_guard = (change.is_guard || matches!(change.kind, ChangeKind::FixedValues(_)))
+                && (self.bundle.runs_again() || is_opaque);
             let has_run = self.has_run(*at, &change.node) || member.flow.before(&change.node).is_empty();
             has_run && (is_guard || is_unknown || (is_replaced && is_write))
         };

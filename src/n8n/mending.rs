@@ -9,6 +9,7 @@ use super::event::value;
 use super::flow::{Flow, kind, short_kind};
 use super::node_type::{NodeTypes, Property};
 use super::reading::{Hint, Step, is_address};
+use super::store::Guards;
 
 /// Items that stand in for the output of nodes, by node.
 pub(super) type Pins = BTreeMap<String, Value>;
@@ -82,6 +83,11 @@ pub(super) fn before_a_run(flow: &mut Flow, types: &NodeTypes, version: &str) ->
                 "n8n {version} has no node of the kind {}",
                 kind(node)
             )));
+            let is_guard = Guards { flow, types }.may_guard(&name);
+            changes
+                .last_mut()
+                .into_iter()
+                .for_each(|change| change.is_guard = is_guard);
             flow.pass(&name, 0);
             continue;
         }
@@ -218,6 +224,48 @@ pub(super) fn replace_ids(node: &mut Value, types: &NodeTypes) -> Vec<String> {
     refused
 }
 
+/// Returns a URL with another host, if its own is a placeholder or the author's machine.
+fn with_usable_host(url: &str) -> Option<String> {
+    let (scheme, rest) = url.split_once("://").filter(|(scheme, _)| !scheme.contains("{{"))?;
+    let (host, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    let is_unusable = host.contains(['<', '[', '{', ' ']) || host.starts_with("localhost") || host.starts_with("127.");
+    let name: String = host.chars().filter(char::is_ascii_alphanumeric).take(60).collect();
+    (is_unusable && !host.contains("{{")).then(|| format!("{scheme}://{}.example.com{path}", name.to_lowercase()))
+}
+
+/// Puts sample values in the place of all expressions, for a write that cannot evaluate them. Returns whether there were any.
+pub(super) fn fix_values(value: &mut Value, name: &str) -> bool {
+    match value {
+        Value::String(text) if text.starts_with('=') && text.contains("{{") => {
+            let is_json = name.to_ascii_lowercase().contains("json");
+            *value = if is_json {
+                json!("{}")
+            } else if is_address(name) {
+                json!("ann@example.com")
+            } else {
+                made(name)
+            };
+            true
+        }
+        Value::Object(fields) => {
+            let label = fields.get("name").and_then(Value::as_str).unwrap_or(name).to_owned();
+            let changed = fields
+                .iter_mut()
+                .map(|(own, value)| fix_values(value, if own == "value" { &label } else { own }));
+            changed.filter(|changed| *changed).count() > 0
+        }
+        Value::Array(items) => {
+            items
+                .iter_mut()
+                .map(|item| fix_values(item, name))
+                .filter(|changed| *changed)
+                .count()
+                > 0
+        }
+        _ => false,
+    }
+}
+
 /// Returns a value for a parameter that has none that can be used.
 fn filling(node: &Value, property: &Property) -> Option<Value> {
     let name = &property.name;
@@ -234,17 +282,14 @@ fn filling(node: &Value, property: &Property) -> Option<Value> {
     let lower = name.to_ascii_lowercase();
     let is_address = property.kind == "string" && is_address(name);
     let is_url = lower == "url";
+    if let Some(url) = with_usable_host(text).filter(|_| is_url) {
+        return Some(json!(url));
+    }
     let is_placeholder = match literal {
         // `{{ your chat id }}`
         None => text.to_ascii_lowercase().replace(' ', "").contains("{{your"),
         Some(text) if is_address => !text.contains('@'),
-        // A service on the author's machine is not on this one.
-        Some(text) if is_url => {
-            !text.contains("://")
-                || text.contains(['<', '[', ' '])
-                || text.contains("://localhost")
-                || text.contains("://127.")
-        }
+        Some(text) if is_url => !text.contains("://"),
         Some(_) => false,
     };
     let is_list = property.type_options["multipleValues"] == true;
@@ -352,6 +397,10 @@ pub(super) mod tests {
         assert_eq!(
             flow.node("Mail").unwrap()["parameters"]["toList"],
             json!(["user@example.com"])
+        );
+        assert_eq!(
+            flow.node("Ask").unwrap()["parameters"]["url"],
+            "http://localhost9000.example.com/x"
         );
         assert_eq!(flow.before("Ask"), ["Started by hand"]);
         assert_eq!(flow.node("Later").unwrap()["type"], "n8n-nodes-base.noOp");

@@ -13,7 +13,8 @@ use super::flow::{kind, short_kind};
 const MAX_DEPTH: u8 = 5;
 
 /// Parts of the URLs at which the scripted model responds.
-const MODEL_URLS: [&str; 8] = [
+const MODEL_URLS: [&str; 9] = [
+    "api.openai.com/v1/engines/",
     "/chat/completions",
     "api.anthropic.com/v1/messages",
     ":generateContent",

@@ -8,7 +8,7 @@ use super::event::item;
 use super::execution::Execution;
 use super::flow::{Flow, continues, short_kind};
 use super::fork::{is_fork, output_towards};
-use super::mending::replace_ids;
+use super::mending::{fix_values, replace_ids};
 use super::node_type::NodeTypes;
 use super::store::Guards;
 
@@ -136,14 +136,29 @@ impl Member {
         self.after_error(types, failed, error)
     }
 
+    /// Returns whether a node before a write reads what that one writes.
+    fn feeds_guard(&self, types: &NodeTypes, write: &str) -> bool {
+        let guards = Guards {
+            flow: &self.flow,
+            types,
+        };
+        self.flow
+            .names()
+            .any(|reader| self.flow.leads(reader, write) && guards.writers(reader).any(|writer| writer == write))
+    }
+
     fn leave_out(&mut self, types: &NodeTypes, name: &str, why: String) -> Option<Change> {
+        let is_guard = self.feeds_guard(types, name);
         let node = self
             .flow
             .node_mut(name)
             .filter(|node| node["disabled"] != true && !types.is_trigger(node))?;
         node["disabled"] = json!(true);
         self.completed.remove(name);
-        Some(Change::new(name, ChangeKind::LeftOut(why)))
+        Some(Change {
+            is_guard,
+            ..Change::new(name, ChangeKind::LeftOut(why))
+        })
     }
 
     /// Returns the nearest node before another that made its items and can be replaced.
@@ -208,9 +223,18 @@ impl Member {
         if !self.is_write(failed) || is_checked || node["onError"] == GOES_ON || self.completed.contains_key(failed) {
             return self.leave_out(types, failed, format!("it failed: {error}"));
         }
+        let is_guard = self.feeds_guard(types, failed);
         let node = self.flow.node_mut(failed)?;
+        // A fixed value would make any key look stable, and would hide a record from its guard.
+        let has_key = node["parameters"].to_string().to_lowercase().contains("idempoten");
+        if !is_guard && !has_key && !self.calls.contains_key(failed) && fix_values(&mut node["parameters"], "") {
+            return Some(Change::new(failed, ChangeKind::FixedValues(error.to_owned())));
+        }
         (node["onError"], node["retryOnFail"]) = (json!(GOES_ON), json!(false));
-        Some(Change::new(failed, ChangeKind::GoesOn(error.to_owned())))
+        Some(Change {
+            is_guard,
+            ..Change::new(failed, ChangeKind::GoesOn(error.to_owned()))
+        })
     }
 
     /// Takes an HTTP Request for a read if its mock did, as for a GraphQL query.

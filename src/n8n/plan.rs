@@ -10,7 +10,7 @@ use super::files::GivenWorkflow;
 use super::flow::{Flow, name, short_kind, text};
 use super::mending::{before_a_run, call_tools, shorten_waits};
 use super::node_type::{Catalog, NodeTypes};
-use super::store::{access, uses_server, uses_static_data};
+use super::store::{access, keeps_history, uses_server, uses_static_data};
 use crate::terminal::printable;
 
 /// The words by which the names of a schedule's workflow or nodes say that it looks after unfinished jobs.
@@ -207,8 +207,10 @@ impl Library {
         all().filter(|node| !has_work || is_on(node)).collect()
     }
 
-    /// Returns whether a schedule says that it looks after unfinished jobs, or compares their age.
-    fn looks_like_sweeper(&self, (workflow, trigger): &Place) -> bool {
+    /// Returns whether a schedule says that it looks after unfinished jobs, or compares the age of jobs that a worker claims and ends.
+    /// A reminder compares ages, too.
+    fn is_sweeper_of(&self, schedule: &Place, worker: &Place) -> bool {
+        let (workflow, trigger) = schedule;
         let nodes = self.behind(*workflow, trigger);
         let is_whole = self
             .own_triggers(*workflow)
@@ -223,7 +225,8 @@ impl Library {
             let parameters = node["parameters"].to_string().to_lowercase().replace(' ', "");
             AGE_LIMITS.iter().any(|limit| parameters.contains(limit))
         };
-        SWEEPER_WORDS.iter().any(|word| names.contains(word)) || nodes.iter().any(compares_age)
+        SWEEPER_WORDS.iter().any(|word| names.contains(word))
+            || (nodes.iter().any(compares_age) && self.shared_writes(schedule, worker).len() > 1)
     }
 
     /// Returns whether a trigger starts nothing that another does not.
@@ -234,30 +237,44 @@ impl Library {
             .all(|node| *node == trigger)
     }
 
-    /// Returns whether a schedule reads what the nodes of another trigger write, so that it may finish or repeat their work.
-    fn follows(&self, schedule: &Place, worker: &Place) -> bool {
-        let (reading, writing) = (self.behind(schedule.0, &schedule.1), self.behind(worker.0, &worker.1));
-        let is_same_file = schedule.0 == worker.0;
-        let is_own = |(at, node): &&(usize, &Value)| {
-            !reading
-                .iter()
-                .any(|(other, known)| other == at && name(known) == name(node))
-        };
-        let written: Vec<_> = writing
+    /// Returns the nodes of a worker that write what a schedule reads.
+    fn shared_writes(&self, schedule: &Place, worker: &Place) -> Vec<&Value> {
+        let reading = self.behind(schedule.0, &schedule.1);
+        let reads: Vec<_> = reading
             .iter()
-            .filter(is_own)
             .map(|(_, node)| access(&self.types, node))
-            .filter(|access| access.writes)
+            .filter(|access| access.reads)
             .collect();
-        let is_sweeper = self.looks_like_sweeper(schedule);
-        let shares = |(_, node): &(usize, &Value)| {
-            let read = access(&self.types, node);
-            // Unrelated workflows use one mailbox or one sheet, too. Rows of a database come only from the worker.
-            let counts = is_same_file || (!uses_static_data(node) && (is_sweeper || uses_server(node)));
-            counts && read.reads && written.iter().any(|written| written.shares(&read))
+        let is_shared = |(at, node): &(usize, &Value)| {
+            let is_own = !reading
+                .iter()
+                .any(|(other, known)| other == at && name(known) == name(node));
+            let written = access(&self.types, node);
+            is_own
+                && written.writes
+                && reads.iter().any(|read| read.shares(&written))
+                && (*at == schedule.0 || !(uses_static_data(node) || keeps_history(node)))
         };
-        let is_worker_of_sweeper = !is_sweeper && self.is_clock(worker) && self.looks_like_sweeper(worker);
-        self.is_clock(schedule) && reading.iter().any(shares) && !is_worker_of_sweeper
+        self.behind(worker.0, &worker.1)
+            .into_iter()
+            .filter(is_shared)
+            .map(|(_, node)| node)
+            .collect()
+    }
+
+    /// Returns whether a schedule runs after the jobs of another trigger, because it may finish or repeat them.
+    fn follows(&self, schedule: &Place, worker: &Place) -> bool {
+        let shared = if self.is_clock(schedule) {
+            self.shared_writes(schedule, worker)
+        } else {
+            Vec::new()
+        };
+        if shared.is_empty() || self.is_sweeper_of(schedule, worker) {
+            return !shared.is_empty();
+        }
+        // Unrelated workflows use one mailbox or one sheet, too. Rows of a database come only from the worker.
+        let is_related = schedule.0 == worker.0 || shared.into_iter().any(uses_server);
+        is_related && !(self.is_clock(worker) && self.is_sweeper_of(worker, schedule))
     }
 
     fn is_clock(&self, (workflow, trigger): &Place) -> bool {
@@ -355,7 +372,7 @@ impl Library {
         let followers: Vec<_> = triggers.iter().filter_map(follower).collect();
         let is_sweeper = |(schedule, worker): &&(String, Place)| {
             let own = (workflow, schedule.clone());
-            let is_sure = worker.0 != workflow || self.looks_like_sweeper(&own);
+            let is_sure = worker.0 != workflow || self.is_sweeper_of(&own, worker);
             is_sure && !(is_chosen && worker.0 != workflow) && !self.follows(worker, &own)
         };
         let sweepers: Vec<_> = followers.iter().filter(is_sweeper).collect();

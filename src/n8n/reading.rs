@@ -29,6 +29,7 @@ pub(super) enum Hint {
     Objects,
     Text,
     Number,
+    Flag,
     /// An e-mail address.
     Address,
 }
@@ -49,6 +50,24 @@ pub(super) fn readings(parameters: &Value) -> Vec<Reading> {
                 let mut found = readings(value);
                 for reading in found.iter_mut().filter(|_| is_address(name)) {
                     reading.hint = Hint::Address;
+                }
+                // A Set node and a condition name the type that they want.
+                let kind = fields
+                    .get("operator")
+                    .map_or(fields.get("type"), |operator| operator.get("type"));
+                let is_whole = matches!(name.as_str(), "value" | "leftValue")
+                    && value
+                        .as_str()
+                        .is_some_and(|text| text.ends_with("}}") && !text.contains(['?', '>', '<', '!']));
+                if let [reading @ Reading { hint: Hint::None, .. }] = &mut found[..]
+                    && is_whole
+                {
+                    reading.hint = match kind.and_then(Value::as_str) {
+                        Some("boolean") => Hint::Flag,
+                        Some("number") => Hint::Number,
+                        Some("array") => Hint::Objects,
+                        _ => Hint::None,
+                    };
                 }
                 found
             };

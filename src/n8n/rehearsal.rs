@@ -125,6 +125,8 @@ impl Rehearsal<'_> {
         } else {
             self.source.timeout
         };
+        // Providers describe a request fully only while such a stream is open.
+        let _summaries = self.suite.stream("/_events/stream?summary=true&body_bytes=0").await?;
         let (_, newest) = self
             .suite
             .json(Method::GET, "/_events?order=newest&limit=1", None)

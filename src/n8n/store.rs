@@ -251,7 +251,7 @@ impl<'g> Guards<'g> {
                 .node(source)
                 .is_some_and(|node| short_kind(node) == "executeWorkflow")
         };
-        if self.reads_state(replaced) || is_call(replaced) || !self.types.knows(node) && self.fork_follows(replaced) {
+        if self.reads_state(replaced) || is_call(replaced) || !self.types.knows(node) {
             return true;
         }
         if !self.access(replaced).stores.is_empty() || kind(node).contains("langchain") {

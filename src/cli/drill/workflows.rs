@@ -226,7 +226,7 @@ impl Series<'_, '_> {
         if self.is_stopped && !tried.is_empty() {
             self.set.add(subject(given, None), DrillOutcome::of_failure(NOT_TRIED));
         }
-        outcome.leave_unreached(&unreached);
+        outcome.leave_unreached(&unreached, is_whole);
         let has_swept = outcome.has_swept();
         self.set.add(subject(given, Some(case)), outcome);
         Ok(has_swept)

@@ -1,4 +1,4 @@
-//! The records of Airtable, Supabase, Notion and Outlook that a workflow should find.
+//! The records of Airtable, Supabase, Notion and Outlook that a workflow should find, and its vector stores.
 
 use std::collections::BTreeMap;
 
@@ -10,6 +10,15 @@ use crate::n8n::flow::{list, service, text};
 
 pub(super) fn records(all: &[Subject]) -> Vec<Seed> {
     let mut seeds = notion(all);
+    for Subject { node, .. } in all {
+        let (provider, resource, parameter) = match service(node) {
+            "vectorStorePinecone" => ("pinecone", "indexes", "pineconeIndex"),
+            "vectorStoreQdrant" => ("qdrant", "records", "qdrantCollection"),
+            _ => continue,
+        };
+        let name = Some(text(&node["parameters"][parameter])).filter(|name| !name.is_empty() && !name.contains("{{"));
+        seeds.extend(name.map(|name| Seed::new(provider, resource, name, json!({}))));
+    }
     let schemas = all
         .iter()
         .filter(|one| service(&one.node) == "airtable" && one.node["parameters"]["operation"] == "getSchema");
