@@ -41,8 +41,13 @@ pub(super) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: 
         (Some(faulted), Some(call)) => faulted == *call || run.failed.contains(&first.request.id),
         _ => false,
     };
-    let is_same_try =
-        reason == run.reason_of(first.request.id) && scenario.redelivery != Redelivery::Concurrent && !is_killed;
+    // In an outbox, the schedule makes the first call too.
+    let is_outbox = outcome.insight.is_some() && run.reason_of(first.request.id) == TryReason::Sweep;
+    let is_next_sweep = is_outbox && run.try_number(first.request.id) != run.try_number(repeat.request.id);
+    let is_same_try = !is_next_sweep
+        && reason == run.reason_of(first.request.id)
+        && scenario.redelivery != Redelivery::Concurrent
+        && !is_killed;
     let is_tool = call.is_some_and(|call| outcome.names[call].nodes.iter().any(|node| node.is_tool));
     match () {
         () if result.name == ScenarioName::BASELINE => Cause::InBaseline,
@@ -53,7 +58,7 @@ pub(super) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: 
         () if repeat.change.kind == "delivery" && repeat.key().is_some() && repeat.key() == first.key() => {
             Cause::UncheckedId
         }
-        () if reason == TryReason::Sweep => Cause::Sweeper,
+        () if reason == TryReason::Sweep && !is_outbox => Cause::Sweeper,
         () if is_same_try && is_own_fault && scenario.fault != Injection::Kill => Cause::Retry,
         () => Cause::Unguarded,
     }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use time::OffsetDateTime;
 
-use super::flow::{name, service};
+use super::flow::{continues, name, service};
 use super::insight::{Insight, Node, quoted};
 use super::store::{access, keeps_history, sql, uses_server, uses_static_data};
 use crate::terminal::printable;
@@ -97,12 +97,7 @@ impl Insight {
             types.text(node_of(writer), "operation").starts_with("delete")
                 || sql(node_of(writer)).contains("delete from")
         };
-        let has_fork = guards.fork_on(own).is_some()
-            || flow
-                .outputs(own)
-                .concat()
-                .iter()
-                .any(|next| service(node_of(next)) == "code");
+        let has_fork = guards.is_tested(own);
         let is_claim = uses_server(guard) && access(types, guard).writes;
         let holds = "It holds when the event comes again later";
         Some(match repeat {
@@ -149,6 +144,10 @@ impl Insight {
                         "{}: it takes back the mark of {} although {write} may have run. Leave the item marked, and {TELL}.",
                         printable(reset),
                         quoted(mark)
+                    ),
+                    None if continues(node_of(mark)) => format!(
+                        "{}: it goes on after an error, so {write} runs for an item that is not marked. Let it stop the workflow.",
+                        printable(mark)
                     ),
                     None => format!(
                         "{}: what it writes before {write} does not keep {} from finding the item again. Leave out pending items there, and hand one that stays pending to a person.",

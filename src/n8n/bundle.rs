@@ -54,6 +54,8 @@ pub(super) struct Bundle {
     pub(super) entries: Vec<Entry>,
     pub(super) origin: Origin,
     pub(super) types: Arc<NodeTypes>,
+    /// The node that lists the work and the one that should mark it, if the next tick does the same work again without any fault.
+    pub(super) idle_mark: Option<(String, String)>,
 }
 
 impl Bundle {
@@ -74,6 +76,7 @@ impl Bundle {
             entries: Vec::new(),
             origin: library.origin(trigger),
             types: Arc::clone(&library.types),
+            idle_mark: None,
         };
         bundle.pass_on_readings();
         let source = &library.given[case.workflow].source;

@@ -78,14 +78,19 @@ impl fmt::Display for Change {
                 f.write_str("led away from the writes, or round in a circle, and was forced to go on")
             }
             ChangeKind::Filled(fields) => write!(f, "had nothing usable in {}, which was filled", fields.join(", ")),
-            ChangeKind::GoesOn(error) => write!(f, "goes on after an error, because it always ends with one: {error}"),
+            ChangeKind::GoesOn(error) => write!(
+                f,
+                "goes on after an error, because it always ends with one: {}",
+                error.trim_end_matches('.')
+            ),
             ChangeKind::Completed(error) => write!(
                 f,
                 "makes its call and then gives a sample item, because it cannot read the mock's response: {error}"
             ),
             ChangeKind::FixedValues(error) => write!(
                 f,
-                "writes sample values in place of its expressions, because it failed: {error}"
+                "writes sample values in place of its expressions, because it failed: {}",
+                error.trim_end_matches('.')
             ),
             ChangeKind::UsesTools => f.write_str("runs as a Tools Agent, so that the mocked model calls its tools"),
             ChangeKind::LeftOut(why) => write!(f, "was left out, because {}", why.trim_end_matches('.')),

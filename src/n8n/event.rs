@@ -186,7 +186,20 @@ fn comes_from(flow: &Flow, reader: &str, source: Option<&str>, name: &str) -> bo
 }
 
 fn comes_from_before(flow: &Flow, reader: &str, name: &str, depth: usize) -> bool {
-    let before = flow.before(reader);
+    let mut before = flow.before(reader);
+    // A script may pass on the items of any node.
+    let script = flow
+        .node(reader)
+        .and_then(|node| node["parameters"]["jsCode"].as_str())
+        .filter(|_| !before.is_empty());
+    let is_taken = |other: &&str| {
+        script.is_some_and(|script| {
+            ['\'', '"']
+                .iter()
+                .any(|quote| script.contains(&format!("$({quote}{other}{quote}).all()")))
+        })
+    };
+    before.extend(flow.names().filter(is_taken));
     // A tool reads what its agent got.
     let before = if before.is_empty() {
         flow.names()

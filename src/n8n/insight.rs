@@ -6,11 +6,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use serde_json::Value;
 use time::OffsetDateTime;
 
-use super::bundle::Bundle;
+use super::bundle::{Bundle, Entry};
 use super::change::{Change, ChangeKind};
 use super::copy::{RETRY_PAUSE, SHORT_TIMEOUT, Variant};
 use super::execution::Execution;
-use super::flow::{continues, name, service};
+use super::flow::{continues, name, service, text};
 use super::plan::Origin;
 use super::store::{is_unexplained, is_unseen, keeps_history, uses_server};
 use super::workflow::NodeRole;
@@ -136,10 +136,15 @@ impl Insight {
     }
 
     pub(super) fn roles_at(&self, time: OffsetDateTime) -> Vec<NodeRole> {
+        // A model may call the sub-workflow of a node as its tool.
+        let is_tool = self
+            .all_at(time)
+            .iter()
+            .any(|node| self.bundle.members[node.member].flow.connections[node.name()]["ai_tool"].is_array());
         let role = |node: Node<'_>| NodeRole {
             name: node.name().to_owned(),
             retries: node.json["retryOnFail"] == true,
-            is_tool: self.bundle.members[node.member].flow.connections[node.name()]["ai_tool"].is_array(),
+            is_tool,
         };
         self.nodes_at(time).into_iter().map(role).collect()
     }
@@ -287,7 +292,18 @@ impl Insight {
                 )
             })
         };
-        replaced.or_else(waiting).or_else(|| self.unknown_list())
+        let idle_mark = self.bundle.idle_mark.as_ref().map(|(reader, mark)| {
+            format!(
+                "Even without a fault, the next tick does the same work again. Check that {} finds what {} writes.",
+                quoted(reader),
+                quoted(mark)
+            )
+        });
+        replaced
+            .or_else(waiting)
+            .or_else(|| self.unknown_list())
+            .or(idle_mark)
+            .or_else(|| self.idle_resend())
     }
 
     /// Returns the doubt about a schedule that takes its work from a service without a mock, and writes there too.
@@ -305,6 +321,56 @@ impl Insight {
         Some(format!(
             "{} reads the work from a service without a mock, which forgets what was marked as done.",
             quoted(name(node))
+        ))
+    }
+
+    /// Returns the doubt about a sweeper that never had a job, and has a node that looks like the worker's own write.
+    fn idle_resend(&self) -> Option<String> {
+        let writes = |entry: &Entry| {
+            let member = &self.bundle.members[entry.member];
+            let behind = member
+                .writes
+                .iter()
+                .filter(|write| member.flow.leads(&entry.node, write));
+            behind
+                .filter_map(|write| {
+                    Some(Node {
+                        member: entry.member,
+                        json: member.flow.node(write)?,
+                    })
+                })
+                .collect::<Vec<_>>()
+        };
+        let (worker, sweepers) = (
+            writes(&self.bundle.entries[0]),
+            self.bundle.entries[1..].iter().flat_map(writes).collect::<Vec<_>>(),
+        );
+        // An alert goes to a fixed recipient of its own.
+        let is_like = |one: &Node<'_>, other: &Node<'_>| {
+            let places = ["toEmail", "sendTo", "toRecipients", "to", "chatId", "channelId", "url"];
+            let [own, theirs] = [one, other].map(|node| {
+                places
+                    .iter()
+                    .map(|place| text(&node.json["parameters"][place]))
+                    .collect::<String>()
+            });
+            let is_update = self
+                .bundle
+                .types
+                .text(one.json, "operation")
+                .to_lowercase()
+                .contains("up");
+            service(one.json) == service(other.json)
+                && !is_update
+                && (own == theirs || (own.contains("{{") && theirs.contains("{{") && !one.has_timeout()))
+        };
+        let is_idle = !sweepers.iter().any(|node| self.has_run(node.member, node.name()));
+        let resend = sweepers
+            .iter()
+            .find(|node| is_idle && worker.iter().any(|write| is_like(node, write)))?;
+        Some(format!(
+            "The sweeper found no job, and {} may send one again. Set its age limit to 0 for the drill.",
+            quoted(resend.name())
         ))
     }
 

@@ -104,6 +104,12 @@ pub(super) fn before_a_run(flow: &mut Flow, types: &NodeTypes, version: &str) ->
                     ) =>
             {
                 node["parameters"]["agent"] = json!("toolsAgent");
+                if node["parameters"]["text"].is_null() {
+                    node["parameters"]["text"] = json!("={{ $json.chatInput ?? $json.input }}");
+                }
+                if node["typeVersion"].as_f64() < Some(1.6) {
+                    (node["typeVersion"], node["parameters"]["promptType"]) = (json!(1.6), json!("define"));
+                }
                 change(ChangeKind::UsesTools);
             }
             "memoryPostgresChat" | "memoryRedisChat" | "memoryMongoDbChat" => {

@@ -126,6 +126,7 @@ impl Member {
             && root_of(&self.flow, failed).is_none();
         if is_plain
             && execution.writers.contains(failed)
+            && self.is_write(failed)
             && !self.calls.contains_key(failed)
             && !self.completed.contains_key(failed)
         {

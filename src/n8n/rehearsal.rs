@@ -13,7 +13,7 @@ use super::bundle::Bundle;
 use super::copy::Variant;
 use super::execution::Execution;
 use super::flow::{list, name};
-use super::plan::Library;
+use super::plan::{Library, Origin};
 use super::process::N8n;
 use super::seeds::{objects, tables};
 use super::source::WorkflowSource;
@@ -46,6 +46,8 @@ struct Seen {
     /// The executions that the event caused, the trigger's first.
     own: Vec<Execution>,
     sweeps: Vec<Execution>,
+    /// The next tick of a schedule.
+    next: Option<Execution>,
     /// Whether a node wrote that the event should reach.
     has_written: bool,
     /// Whether anything did, such as a script or a model's node that uploads a file.
@@ -102,6 +104,9 @@ impl Rehearsal<'_> {
             if self.seed(&seen) || (self.source.mends && self.mend(&seen)) {
                 continue;
             }
+            if self.has_work_left(&seen) {
+                continue;
+            }
             return Ok(self.obstacle(&seen).map_or(Ok(seen.status), Err));
         }
         Ok(Err(format!("it still does not end well after {MAX_RUNS} runs")))
@@ -140,8 +145,16 @@ impl Rehearsal<'_> {
             watch.settle(limit).await?;
         }
         let mut sweeps = watch.executions().await.split_off(own.len());
-        watch.close().await?;
         let writes = self.writes_since(&newest["next"]).await?;
+        let ticks = self.bundle.origin == Origin::Clock
+            && !writes.is_empty()
+            && own.iter().all(|execution| execution.status == "success");
+        let next = if ticks {
+            Some(watch.deliver(self.bundle, 0, limit).await?.execution)
+        } else {
+            None
+        };
+        watch.close().await?;
         for execution in own.iter_mut().chain(&mut sweeps) {
             let runs = execution
                 .runs
@@ -166,6 +179,7 @@ impl Rehearsal<'_> {
             status,
             own,
             sweeps,
+            next,
             has_written: has_aim,
             has_other_write: !writes.is_empty(),
         })
@@ -217,6 +231,31 @@ impl Rehearsal<'_> {
         seen.own
             .iter()
             .any(|execution| members[execution.member].seed(types, execution))
+    }
+
+    /// Seeds only one row if a tick takes fewer than there are. Else a repeat could pass for the next row's work. Returns whether it did.
+    fn has_work_left(&mut self, seen: &Seen) -> bool {
+        let Some(next) = &seen.next else { return false };
+        let guards = self.bundle.guards(0);
+        let readers = guards.flow.names().filter(|node| next.ran(node));
+        let marks = readers.filter_map(|reader| {
+            Some((
+                reader,
+                guards
+                    .writers(reader)
+                    .find(|writer| next.ran(writer) && guards.flow.leads(reader, writer))?,
+            ))
+        });
+        let marks: Vec<_> = marks.collect();
+        let has_rows = self.bundle.members[0].samples.counts().next().is_some();
+        let is_guard = |reader: &str| {
+            guards.skips_marked(reader) || (has_rows && guards.is_log(reader) && guards.is_tested(reader))
+        };
+        let idle = marks.iter().find(|(reader, _)| is_guard(reader));
+        let idle = idle.map(|(reader, writer)| ((*reader).to_owned(), (*writer).to_owned()));
+        let has_marked = !marks.is_empty();
+        self.bundle.idle_mark = idle;
+        has_marked && self.bundle.members[0].samples.keep_first()
     }
 
     /// Changes one node. Returns whether there was one that may help.

@@ -268,6 +268,18 @@ impl<'g> Guards<'g> {
             })
     }
 
+    /// Returns whether a fork, a script or a comparison decides by a node's result.
+    pub(super) fn is_tested(self, node: &'g str) -> bool {
+        let mut next = self
+            .flow
+            .outputs(node)
+            .into_iter()
+            .flatten()
+            .filter_map(|next| self.flow.node(next));
+        self.fork_on(node).is_some()
+            || next.any(|next| matches!(short_kind(next), "code" | "merge" | "compareDatasets"))
+    }
+
     fn fork_follows(self, node: &str) -> bool {
         let next = self.flow.outputs(node).into_iter().flatten();
         next.filter_map(|next| self.flow.node(next)).any(is_fork)
@@ -289,6 +301,34 @@ impl<'g> Guards<'g> {
             set.filter(is_mark).map(|(column, _)| column.clone()).chain(fields)
         };
         updates.flat_map(of_update).collect()
+    }
+
+    /// Returns whether the workflow leaves out the items of a node that it has marked, moved or deleted.
+    pub(super) fn skips_marked(self, reader: &'g str) -> bool {
+        let nodes = self
+            .flow
+            .from(reader)
+            .into_iter()
+            .filter_map(|node| self.flow.node(node));
+        let filters = nodes.filter(|node| name(node) == reader || is_fork(node) || short_kind(node) == "code");
+        let filters: String = filters.map(|node| node["parameters"].to_string()).collect();
+        let marks = self.marks(reader);
+        let is_listed = self
+            .flow
+            .node(reader)
+            .is_some_and(|node| matches!(service(node), "gmail" | "microsoftOutlook"));
+        let removes = |node: &Value| {
+            ["delete", "mark", "move", "addLabels", "removeLabels"]
+                .iter()
+                .any(|verb| self.types.text(node, "operation").starts_with(verb))
+        };
+        let is_filtered = !is_listed || filters.contains("unread") || filters.contains("label");
+        marks.iter().any(|mark| filters.contains(mark))
+            || (is_filtered
+                && self
+                    .writers(reader)
+                    .filter_map(|writer| self.flow.node(writer))
+                    .any(removes))
     }
 
     /// Returns whether the workflow adds to the store that a node reads. Then finding nothing there is the normal case.

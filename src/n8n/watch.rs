@@ -13,7 +13,7 @@ use super::N8nError;
 use super::bundle::Bundle;
 use super::copy::Target;
 use super::event::with_run;
-use super::execution::Execution;
+use super::execution::{Execution, NodeRun};
 use super::flow::text;
 use super::process::N8n;
 use super::stage::Copies;
@@ -50,6 +50,8 @@ struct Seen {
     last: u64,
     /// Until when an error workflow is expected.
     error_due: Option<Instant>,
+    /// The runs of nodes by execution. n8n forgets that of a node which waits when it resumes.
+    before_waits: BTreeMap<u64, Vec<NodeRun>>,
     approvals: usize,
     /// Whether the last look found nothing under way, and nothing was started since.
     is_idle: bool,
@@ -245,16 +247,20 @@ impl Watch {
             let Some(member) = self.copies.ids.iter().position(|own| one["workflowId"] == **own) else {
                 continue;
             };
-            let execution = Execution {
+            let mut execution = Execution {
                 member,
                 ..Execution::read(&one)
             };
+            if execution.waiting.is_some() {
+                seen.before_waits.entry(id).or_default().extend(execution.runs.clone());
+            }
             if matches!(execution.status.as_str(), "new" | "running")
                 || (execution.waiting.is_some() && self.approve(id, seen).await?)
             {
                 running.push(id);
                 continue;
             }
+            execution.runs.extend(seen.before_waits.remove(&id).unwrap_or_default());
             let mode = text(&one["mode"]);
             if self.handled[member] && mode != "error" && matches!(execution.status.as_str(), "error" | "crashed") {
                 seen.error_due = Some(Instant::now() + ERROR_WORKFLOW);

@@ -27,7 +27,7 @@ pub(super) fn named(all: &[Subject]) -> Vec<Seed> {
 
 /// Returns the objects that nodes should find in a list.
 pub(super) fn found(all: &[Subject]) -> Vec<Seed> {
-    let mut seeds = Vec::new();
+    let mut seeds = added_labels(all);
     for Subject { node, rows } in all {
         let parameters = &node["parameters"];
         for (at, row) in rows.iter().enumerate() {
@@ -52,6 +52,35 @@ pub(super) fn found(all: &[Subject]) -> Vec<Seed> {
         }
     }
     seeds
+}
+
+/// Returns the labels that nodes add. A node names a label by its id and a search by its name, so they are paired in their order.
+fn added_labels(all: &[Subject]) -> Vec<Seed> {
+    let gmail = || {
+        all.iter()
+            .filter(|one| service(&one.node) == "gmail")
+            .map(|one| &one.node["parameters"])
+    };
+    let queries: String = gmail()
+        .flat_map(|parameters| [text(&parameters["filters"]["q"]), " ".to_owned()])
+        .collect();
+    let mut excluded = queries.split(' ').filter_map(|word| word.strip_prefix("-label:"));
+    let mut ids: Vec<_> = gmail()
+        .filter(|parameters| parameters["operation"] == "addLabels")
+        .flat_map(|parameters| list(&parameters["labelIds"]))
+        .map(text)
+        .collect();
+    ids.retain(|id| id.chars().any(char::is_lowercase) && !id.contains("{{"));
+    ids.dedup();
+    let label = |id: &String| {
+        Seed::new(
+            "google",
+            "labels",
+            id,
+            json!({"name": excluded.next().map_or(id.as_str(), |name| name.trim_matches('"'))}),
+        )
+    };
+    ids.iter().map(label).collect()
 }
 
 /// Returns the first of these fields that is a text, or a default that is different for each row.

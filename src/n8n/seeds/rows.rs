@@ -141,7 +141,12 @@ impl Samples {
         if !SERVICES.contains(&service(own)) || !(changes || guards.types.reads(own)) {
             return false;
         }
-        let variants = self.resolved.get(node).cloned().unwrap_or_else(|| vec![own.clone()]);
+        let mut variants = self.resolved.get(node).cloned().unwrap_or_else(|| vec![own.clone()]);
+        // An update by an empty value matches nothing in production either.
+        variants.retain(|variant| !changes || conditions(variant).values().all(|value| value != ""));
+        if variants.is_empty() {
+            return false;
+        }
         let subject = |(at, variant): (usize, Value)| {
             let filter = conditions(&variant);
             let is_one = changes
@@ -156,6 +161,16 @@ impl Samples {
         subjects.dedup_by(|one, other| one.node == other.node);
         self.found.insert(node.to_owned(), subjects);
         true
+    }
+
+    /// Leaves each node only its first row. Returns whether any had more.
+    pub(in crate::n8n) fn keep_first(&mut self) -> bool {
+        let had_more = self.counts().any(|(_, rows)| rows > 1);
+        for subjects in self.found.values_mut() {
+            subjects.truncate(1);
+            subjects.iter_mut().for_each(|subject| subject.rows.truncate(1));
+        }
+        had_more
     }
 
     /// Puts the item of a polling trigger where the trigger would have found it.
@@ -213,7 +228,9 @@ fn row<'g>(guards: Guards<'g>, node: &'g str, filter: &Row, person: usize, aims:
         .to_string()
         .replace("Ann", name)
         .replace("ann.", &format!("{address}."));
+    // A sheet would turn an id of digits into a number when the workflow writes it, and then it would not equal its row's.
     let own = own
+        .replace("\"{run}\"", "\"A{run}\"")
         .replace("{run}", &format!("{{run}}{person}"))
         .replace(RUN_NUMBER, &format!("{RUN_NUMBER}{person}"));
     let mut row: Row = serde_json::from_str(&own).unwrap_or_default();
