@@ -37,7 +37,7 @@ pub(super) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: 
             "Remove that failure, and drill again.",
         ),
         Doubt::Replaced(text) => advice(
-            "The verdict depends on a node that lacks its real data",
+            "The verdict depends on a node that did not run as in production",
             text.clone(),
             "Give the workflow what that node needs: pinned data, an event (-d), a test database (--credentials) or the file of its sub-workflow.",
         ),

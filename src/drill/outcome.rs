@@ -316,7 +316,10 @@ impl DrillOutcome {
 
     /// Returns the command that repeats a scenario.
     pub(super) fn repeat(&self, name: ScenarioName) -> String {
-        format!("ackdrop drill --only {name} {}", self.arguments)
+        match self.arguments.as_str() {
+            "" => String::new(),
+            arguments => format!("ackdrop drill --only {name} {arguments}"),
+        }
     }
 
     /// Returns what happens in a scenario, to follow "When".

@@ -138,6 +138,9 @@ async fn no_call(options: &DrillOptions, run: &Run) -> Result<String, ClientErro
     let addresses = options.client.json(Method::GET, "/_addresses", None).await?.1;
     let smtp = addresses["smtp"].as_str().or_else(|| addresses["smtp"][0].as_str());
     let remedy = match options.is_self_contained() {
+        _ if options.insight().is_some_and(|insight| insight.uses_server()) => {
+            "Its first run has used up the work in your database, which the drill does not refill. Drill it together with the workflow that adds the rows.".to_owned()
+        }
         _ if options.workflow().is_some() => "Its writes did not run again, although they had before the drill.".to_owned(),
         true => "It must use the variables that it gets, such as HTTPS_PROXY and SMTP_HOST. For a command that only enqueues a job, start ackdrop and the worker first.".to_owned(),
         false => format!(

@@ -6,6 +6,7 @@ use time::format_description::well_known::Rfc3339;
 
 use super::flow::{Flow, short_kind};
 use super::fork::{ABSENT, is_fork, output_towards, wanted, wanted_by_script};
+use super::payments::accepted;
 use super::reading::{Hint, Step, put, readings};
 
 /// What stands for `{run}` where JSON needs a number.
@@ -39,7 +40,7 @@ pub(super) fn item(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> Valu
     complete(flow, name, compared(flow, name, aims), pinned)
 }
 
-/// Returns the fields that forks want in a node's item.
+/// Returns the fields that forks, scripts and payments want in a node's item.
 pub(super) fn compared(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> Value {
     let mut item = json!({});
     for (fork, node) in flow.by_name().into_iter().filter(|(_, node)| is_fork(node)) {
@@ -52,6 +53,14 @@ pub(super) fn compared(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> 
                     put(&mut item, &reading.path, wanted.value.clone());
                 }
             }
+        }
+    }
+    for (payer, node) in flow.by_name() {
+        for (expression, value) in accepted(node) {
+            let mut read = readings(expression).into_iter();
+            let own = read.find(|reading| comes_from(flow, payer, reading.node.as_deref(), name));
+            own.into_iter()
+                .for_each(|reading| put(&mut item, &reading.path, value.clone()));
         }
     }
     for (script, node) in flow
@@ -194,9 +203,11 @@ fn comes_from_before(flow: &Flow, reader: &str, name: &str, depth: usize) -> boo
         .filter(|_| !before.is_empty());
     let is_taken = |other: &&str| {
         script.is_some_and(|script| {
-            ['\'', '"']
-                .iter()
-                .any(|quote| script.contains(&format!("$({quote}{other}{quote}).all()")))
+            ['\'', '"'].iter().any(|quote| {
+                ["all(", "itemMatching("]
+                    .iter()
+                    .any(|items| script.contains(&format!("$({quote}{other}{quote}).{items}")))
+            })
         })
     };
     before.extend(flow.names().filter(is_taken));
@@ -224,9 +235,10 @@ pub(super) fn passes(flow: &Flow, name: &str) -> bool {
         | "removeDuplicates" | "respondToWebhook" | "textClassifier" | "executionData" => true,
         "dataTable" => matches!(parameters["operation"].as_str(), Some("rowExists" | "rowNotExists")),
         // A script that filters its items, or notes what it has seen.
-        "code" => parameters["jsCode"]
-            .as_str()
-            .is_some_and(|code| !code.contains("json:") && !code.contains("return {")),
+        "code" => parameters["jsCode"].as_str().is_some_and(|code| {
+            let code = code.replace(char::is_whitespace, "");
+            code.contains("...") || !(code.contains("json:{") || (code.contains("return{") && !code.contains("json:")))
+        }),
         "set" => parameters["includeOtherFields"] == true || parameters["keepOnlySet"] == false,
         _ => node["disabled"] == true,
     }
@@ -305,7 +317,11 @@ pub(super) fn value(path: &[Step], hint: Hint) -> Value {
     match hint {
         Hint::Texts => return json!(["Text {run}"]),
         Hint::Objects => return json!([{"id": "{run}", "name": "Ann", "text": "Text {run}"}]),
-        Hint::Number if !is_id(path) => return json!(17),
+        Hint::Number if !is_id(path) => {
+            return Some(value(path, Hint::None))
+                .filter(Value::is_number)
+                .unwrap_or(json!(17));
+        }
         Hint::Number => return run_number(),
         Hint::Flag => return json!(true),
         Hint::Address => return json!(ADDRESS),
@@ -343,11 +359,10 @@ pub(super) fn value(path: &[Step], hint: Hint) -> Value {
         {
             json!(now())
         }
+        () if is(&["currency"]) => json!("usd"),
+        () if is(&["amount", "price", "total"]) && !is_text => json!(1900),
         () if is(&["phone", "mobile", "whatsapp"]) => json!("+15550100"),
-        () if is(&[
-            "amount", "price", "total", "cost", "quantity", "qty", "count", "age", "score", "rating", "size",
-        ]) && !is_text =>
-        {
+        () if is(&["cost", "quantity", "qty", "count", "age", "score", "rating", "size"]) && !is_text => {
             json!(17)
         }
         () if matches!(words.first().map(String::as_str), Some("is" | "has")) && !is_text => json!(true),

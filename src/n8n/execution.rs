@@ -103,7 +103,7 @@ impl Execution {
             // Before it runs anything, n8n looks at the parameters, and then only the message names the node.
             let node = node.or_else(|| text.split('\'').nth(1));
             if let Some(node) = node {
-                execution.errors.entry(node.to_owned()).or_insert_with(|| text.clone());
+                execution.errors.insert(node.to_owned(), text.clone());
                 execution.failed = Some(node.to_owned());
             }
         }
@@ -132,9 +132,16 @@ impl Execution {
         });
         let counts = flat.items(outputs).map(|items| items.as_array().map_or(0, Vec::len));
         self.items.insert(node.to_owned(), counts.collect());
-        let error = flat.get(run, "error");
-        if error.is_object() {
-            self.errors.insert(node.to_owned(), message(flat, error));
+        // A node that goes on after an error may have it only in an item.
+        let items = flat.items(outputs).flat_map(|items| flat.items(items));
+        let mut errors = [flat.get(run, "error")]
+            .into_iter()
+            .chain(items.map(|item| flat.get(flat.get(item, "json"), "error")));
+        if let Some(error) = errors.find(|error| error.is_object() || error.is_string()) {
+            self.errors.insert(
+                node.to_owned(),
+                error.as_str().map_or_else(|| message(flat, error), str::to_owned),
+            );
         }
     }
 

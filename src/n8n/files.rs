@@ -24,7 +24,25 @@ impl GivenWorkflow {
     /// Reads all workflows of a file. `shown` is what messages call it.
     pub(crate) fn read(file: &str, shown: &str, text: &str) -> Result<Vec<Self>, Unreadable> {
         let all = file::read_all(text)?.into_iter();
+        let mut all: Vec<_> = all.collect();
+        // Reports and `--workflow` must tell the workflows of an export apart.
+        let names: Vec<_> = all.iter().map(|(flow, _)| flow.name.clone()).collect();
+        for (number, (flow, _)) in (1..)
+            .zip(&mut all)
+            .filter(|(_, (flow, _))| names.iter().filter(|name| **name == flow.name).count() > 1)
+        {
+            flow.name = format!(
+                "{} #{}",
+                flow.name,
+                if flow.id.is_empty() {
+                    number.to_string()
+                } else {
+                    flow.id.clone()
+                }
+            );
+        }
         Ok(all
+            .into_iter()
             .map(|(flow, defect)| Self::new(file, WorkflowSource::new(shown.to_owned(), flow), defect))
             .collect())
     }

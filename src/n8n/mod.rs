@@ -3,7 +3,7 @@
 //! [`install`](find) finds or installs n8n, [`N8n`] is one that runs, and [`Workflow`] is one trigger that is ready for a drill.
 //!
 //! - The files: `file`, `files`, `source` and `flow`.
-//! - What a file says: `node_type`, `reading` (the fields that expressions read), `fork`, `event` (sample items), `store` (guards) and
+//! - What a file says: `node_type`, `reading` (the fields that expressions read), `fork`, `payments`, `event` (sample items), `store` (guards) and
 //!   `plan` (triggers and sweepers).
 //! - What runs: `bundle` (the workflows of one drill), `credentials`, `seeds`, `copy` (their JSON) and `stage` (the state before a run).
 //! - Reaching the writes: `rehearsal`, with `mending` before a run and `obstacles` after one. Each [`Change`] is reported.
@@ -28,6 +28,7 @@ mod install;
 mod mending;
 mod node_type;
 mod obstacles;
+mod payments;
 mod plan;
 mod process;
 mod reading;

@@ -4,12 +4,13 @@ use serde_json::json;
 
 use super::bundle::Member;
 use super::change::{Change, ChangeKind};
-use super::event::item;
+use super::event::{item, merge};
 use super::execution::Execution;
-use super::flow::{Flow, continues, short_kind};
+use super::flow::{Flow, continues, short_kind, text};
 use super::fork::{is_fork, output_towards};
 use super::mending::{fix_values, replace_ids};
 use super::node_type::NodeTypes;
+use super::plan::calls_workflow;
 use super::store::Guards;
 
 /// Lets a node that failed give its error as an item.
@@ -41,15 +42,30 @@ impl Member {
             let is_wanted = is_update
                 || is_needed
                 || (execution.failed.is_some() && !guards.is_log(node) && !guards.reads_state(node));
-            is_wanted && samples.let_find(guards, node, &is_aim)
+            // What the run itself has written there is all that it expects.
+            let start = |node: &str| {
+                execution
+                    .runs
+                    .iter()
+                    .filter(|run| run.node == node)
+                    .map(|run| run.from)
+                    .min()
+            };
+            let is_own = guards.is_log(node)
+                && guards
+                    .writers(node)
+                    .any(|writer| start(writer).is_some() && start(writer) < start(node));
+            is_wanted && !is_own && samples.let_find(guards, node, &is_aim)
         })
     }
 
     /// Replaces a node by its sample item.
     pub(super) fn stub(&mut self, types: &NodeTypes, node: &str, why: String) -> Change {
         let change = self.change(types, node, ChangeKind::Sampled(why));
-        self.pins
-            .insert(node.to_owned(), item(&self.flow, node, &|node| self.is_aim(node)));
+        let mut sample = item(&self.flow, node, &|node| self.is_aim(node));
+        // A node may take a whole item, as a loader of documents does, and skip an empty one.
+        merge(&mut sample, json!({"text": "Text {run}"}));
+        self.pins.insert(node.to_owned(), sample);
         change
     }
 
@@ -117,10 +133,28 @@ impl Member {
                 "it waits for a person or for another workflow".to_owned(),
             ));
         }
-        let failed = execution
-            .failed
-            .as_ref()
+        // A write that goes on after its error would leave only the workflow's way for failures to be drilled.
+        let is_hidden = |aim: &&String| {
+            let is_mended = self.changes.iter().any(|change| {
+                change.node == **aim
+                    && matches!(
+                        change.kind,
+                        ChangeKind::GoesOn(_) | ChangeKind::LeftOut(_) | ChangeKind::Completed(_)
+                    )
+            });
+            execution.errors.contains_key(*aim)
+                && !execution.writers.contains(*aim)
+                && !is_mended
+                && self.flow.node(aim).is_some_and(continues)
+                && !self.calls.contains_key(*aim)
+        };
+        let failed = self
+            .aims
+            .iter()
+            .find(is_hidden)
+            .or(execution.failed.as_ref())
             .filter(|name| self.flow.node(name).is_some())?;
+        let failed = &failed.clone();
         let error = execution.errors.get(failed).map_or("", String::as_str);
         let is_plain = self.flow.node(failed).is_some_and(|node| node["retryOnFail"] != true)
             && root_of(&self.flow, failed).is_none();
@@ -189,6 +223,10 @@ impl Member {
         // What a tool or a loader of files gets, its agent or store was given.
         let root = root_of(&self.flow, failed).map(str::to_owned);
         let is_tool = self.flow.connections[failed]["ai_tool"].is_array();
+        if calls_workflow(node) && !self.calls.contains_key(failed) && !is_tool {
+            let why = format!("the workflow {} was not given", text(&node["parameters"]["workflowId"]));
+            return Some(self.stub(types, failed, why));
+        }
         if is_fork(node) {
             let output = output_towards(&self.flow, failed, &|node| self.is_aim(node));
             return Some(self.force(types, failed, output.unwrap_or_default()));
@@ -221,7 +259,14 @@ impl Member {
                 format!("\"{failed}\" could not use what it gave: {error}"),
             ));
         }
-        if !self.is_write(failed) || is_checked || node["onError"] == GOES_ON || self.completed.contains_key(failed) {
+        if !self.is_write(failed)
+            || is_checked
+            || self
+                .changes
+                .iter()
+                .any(|change| change.node == failed && matches!(change.kind, ChangeKind::GoesOn(_)))
+            || self.completed.contains_key(failed)
+        {
             return self.leave_out(types, failed, format!("it failed: {error}"));
         }
         let is_guard = self.feeds_guard(types, failed);

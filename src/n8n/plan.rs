@@ -284,7 +284,8 @@ impl Library {
     }
 
     fn all_triggers(&self) -> impl Iterator<Item = Place> {
-        let usable = (0..self.flows.len()).filter(|at| self.given[*at].defect.is_none());
+        let usable = (0..self.flows.len())
+            .filter(|at| self.given[*at].defect.is_none() && self.flow(*at).original["isArchived"] != true);
         usable.flat_map(|at| {
             self.own_triggers(at)
                 .into_iter()
@@ -349,6 +350,9 @@ impl Library {
         let (flow, given) = (self.flow(workflow), &self.given[workflow]);
         if let Some(defect) = &given.defect {
             return Err(NoCase::Unusable(defect.clone()));
+        }
+        if flow.original["isArchived"] == true && !is_chosen {
+            return Err(NoCase::Skipped("it is archived".to_owned()));
         }
         let with = |role: &str, other: usize| {
             NoCase::Skipped(format!(

@@ -3,7 +3,7 @@
     python3 tests/bench/drill.py OLD NEW [--only ROW]...
 
 Give it release builds and an idle machine. The row `writes` takes about five minutes, because d63206b mostly waits.
-The exit code is 1 if a target is missed.
+The row `n8n` uses the n8n on the PATH, or installs one. The exit code is 1 if a target is missed.
 """
 
 import argparse
@@ -48,7 +48,10 @@ for line in range(writes):
 """
 RELEASED = ("--only=never-arrived", "--only=no-answer", "--only=error-answer", "--only=twins")
 HOLD_LIMIT_SECONDS = 10
-ROWS = ["released", "all", "writes"]
+ROWS = ["released", "all", "writes", "n8n"]
+# A charge with Retry On Fail, an email and a row in a sheet, behind a webhook.
+WORKFLOW = pathlib.Path(__file__).with_name("three-writes.json")
+FOLDER_SIZE = 4
 
 
 class Drill(NamedTuple):
@@ -77,8 +80,26 @@ def drill(binary, writes, flags=()):
         return Drill(seconds, len(result["cells"]), report.stat().st_size / 1e6)
 
 
+def drill_files(binary, count):
+    """Returns the seconds for so many copies of the workflow, without kills. Ends the benchmark unless it finds their duplicates."""
+    with tempfile.TemporaryDirectory(prefix="ackdrop-bench-") as folder:
+        copies = [shutil.copy(WORKFLOW, f"{folder}/{number}.json") for number in range(count)]
+        has_kills = "--skip" in subprocess.run([binary, "drill", "--help"], capture_output=True, text=True, check=True).stdout
+        command = [binary, "drill", *copies, *(["--skip=killed"] if has_kills else [])]
+        begun = time.monotonic()
+        ended = subprocess.run(command, capture_output=True, text=True, timeout=1800, check=False)
+        if ended.returncode != 1:
+            sys.exit(f"the drill of {binary} found no duplicate: {ended.stderr}")
+        return time.monotonic() - begun
+
+
 def figures(row, old_binary, new_binary):
     """Yields the name, unit, old value, new value and limit of each figure of a row."""
+    if row == "n8n":
+        old, new, folder = drill_files(old_binary, 1), drill_files(new_binary, 1), drill_files(new_binary, FOLDER_SIZE)
+        yield "a workflow file with 3 writes", "s", old, new, old
+        yield "each further file", "s", old, (folder - new) / (FOLDER_SIZE - 1), old / 4
+        return
     writes = 100 if row == "writes" else 1
     old = drill(old_binary, writes)
     new = drill(new_binary, writes, RELEASED if row == "released" else ())

@@ -20,6 +20,7 @@ from cases.drills import NAIVE, NAIVE_SAYS, findings, name, scenarios
 HERE = pathlib.Path(__file__).parent
 LAB_1 = HERE.parent.parent / 'docker/n8n/workflows/1-naive.json'
 ORDER = '{"order": "{run}", "amount": 1099, "email": "b@example.com"}'
+FAILED = []
 
 
 def expect(what, real, wanted):
@@ -106,12 +107,12 @@ class Drills:
             raise AssertionError(f'the reason is another one: {report["reasons"]}')
 
     def guarded(self):
-        """says which fork it forced, and draws that on the badge; as it is, it reaches no write"""
+        """says which fork it forced, and that the verdict depends on it; as it is, it reaches no write"""
         file, badge = HERE / 'files/guarded.json', self.folder / 'badge.svg'
         code, report, _ = self.run(file, '--only', '1:no-answer', '--badge', badge)
-        expect_verdict(code, report, 0, 'safe')
+        expect_verdict(code, report, 2, 'inconclusive')
         expect('the change', [(change['node'], change['may_be_guard']) for change in report['n8n']['changes']], [('Is new?', True)])
-        if 'not everything was tried' not in badge.read_text():
+        if 'inconclusive' not in badge.read_text():
             raise AssertionError(badge.read_text())
         self.refused(file, 'it reaches none of its writes, and ends at Is new?', '--no-mending')
 
@@ -159,8 +160,8 @@ class Drills:
             raise AssertionError(f'{why!r} is not in: {done.stderr}')
 
     def killed(self):
-        """leaves nothing behind when it is killed"""
-        drill = subprocess.Popen(self.command(LAB_1, '-d', ORDER), env=self.env, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+        """leaves nothing behind when it is killed in the middle of a folder"""
+        drill = subprocess.Popen(self.command(HERE / 'files'), env=self.env, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
         while 'with one thing going wrong' not in (line := drill.stderr.readline()):
             if not line:
                 raise AssertionError('it ended before it was killed')
@@ -183,22 +184,24 @@ class Drills:
         return found
 
 
+def passes(title, check, *arguments):
+    begun = time.monotonic()
+    try:
+        check(*arguments)
+        print(f'ok   {title} ({time.monotonic() - begun:.0f} s)', flush=True)
+    except (AssertionError, lab.Broken, subprocess.TimeoutExpired) as error:
+        FAILED.append(title)
+        print(f'FAIL {title}: {error}', flush=True)
+
+
 def main():
-    failed = 0
     with tempfile.TemporaryDirectory(prefix='ackdrop-files.') as folder:
         drills = Drills(*sys.argv[1:3], folder)
         more = (drills.lab_1, drills.sheet, drills.agent, drills.guarded, drills.database, drills.blocked) if os.environ.get('SUITE_FULL') else ()
         named = [getattr(drills, name) for name in sys.argv[3:]]
         for case in named or (drills.template, drills.endless, *more, drills.killed):
-            begun = time.monotonic()
-            title = f'a workflow file {case.__name__}: {case.__doc__}'
-            try:
-                case()
-                print(f'ok   {title} ({time.monotonic() - begun:.0f} s)', flush=True)
-            except (AssertionError, lab.Broken, subprocess.TimeoutExpired) as error:
-                failed += 1
-                print(f'FAIL {title}: {error}', flush=True)
-    sys.exit(failed > 0)
+            passes(f'a workflow file {case.__name__}: {case.__doc__}', case)
+    sys.exit(bool(FAILED))
 
 
 if __name__ == '__main__':

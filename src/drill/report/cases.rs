@@ -25,7 +25,10 @@ pub(crate) fn test_cases(outcome: &DrillOutcome) -> Vec<TestCase> {
             .filter(|finding| finding.scenarios.contains(&result.name));
         let lines = own.flat_map(|finding| [&finding.advice.title, &finding.advice.why, &finding.advice.fix]);
         let text: String = lines.flat_map(|line| [line.as_str(), "\n"]).collect();
-        let text = format!("{text}Repeat it: {}", outcome.repeat(result.name));
+        let text = match outcome.repeat(result.name) {
+            command if command.is_empty() => text,
+            command => format!("{text}Repeat it: {command}"),
+        };
         (title(result.name), Some((element, note(outcome, result), text)))
     });
     let why = "The drill ended before this scenario.";

@@ -22,7 +22,7 @@ pub(crate) fn markdown(set: &DrillSet) -> String {
                 "| {} | {} | {} |",
                 mark(outcome.verdict()).0,
                 plain(&subject.title()),
-                plain(&line(outcome))
+                plain(&line(subject, outcome))
             );
         }
     }

@@ -40,9 +40,12 @@ pub(super) fn summary(set: &DrillSet) -> String {
 }
 
 /// Returns the sentence of one drill in a list, which names the cause if it could not run.
-pub(super) fn line(outcome: &DrillOutcome) -> String {
+pub(super) fn line(subject: &Subject, outcome: &DrillOutcome) -> String {
     match outcome.error().and_then(|error| error.lines().next()) {
-        Some(error) => format!("Could not run: {error}"),
+        Some(error) => format!(
+            "Could not run: {}",
+            error.strip_prefix(&format!("{}: ", subject.file)).unwrap_or(error)
+        ),
         None => sentence(outcome),
     }
 }
@@ -68,7 +71,7 @@ pub(crate) fn text(set: &DrillSet, color: bool) -> String {
                     "  {} {}\n    {}",
                     mark(outcome.verdict()).0,
                     wrapped(&subject.title(), 4),
-                    wrapped(&line(outcome), 4)
+                    wrapped(&line(subject, outcome), 4)
                 );
             }
         }
@@ -127,7 +130,7 @@ pub(crate) fn html(set: &DrillSet) -> String {
         let _ = writeln!(
             page,
             "<li><a href=\"#w{number}\"><strong>{sign} {name}</strong></a>{}</li>",
-            escaped(&line(outcome))
+            escaped(&line(subject, outcome))
         );
         // Users' text has no quotation marks left, so these are the report's own links.
         let own = main(outcome)

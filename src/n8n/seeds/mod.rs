@@ -61,7 +61,13 @@ pub(super) fn objects(all: &[Subject]) -> Vec<Seed> {
         sheets::spreadsheets(all),
         records::records(all),
     ];
-    parts.into_iter().flatten().collect()
+    let mut seeds = Vec::new();
+    for seed in parts.into_iter().flatten() {
+        if !seeds.contains(&seed) {
+            seeds.push(seed);
+        }
+    }
+    seeds
 }
 
 /// Returns the objects that a file asks for before any run.

@@ -1,4 +1,4 @@
-//! The records of Airtable, Supabase, Notion and Outlook that a workflow should find, and its vector stores.
+//! The records of Airtable, Supabase, Notion and Outlook that a workflow should find, its vector stores and its Stripe customers.
 
 use std::collections::BTreeMap;
 
@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::google::{field, sender};
 use super::{Row, Seed, Subject};
 use crate::n8n::flow::{list, service, text};
+use crate::n8n::payments::customer;
 
 pub(super) fn records(all: &[Subject]) -> Vec<Seed> {
     let mut seeds = notion(all);
@@ -18,6 +19,24 @@ pub(super) fn records(all: &[Subject]) -> Vec<Seed> {
         };
         let name = Some(text(&node["parameters"][parameter])).filter(|name| !name.is_empty() && !name.contains("{{"));
         seeds.extend(name.map(|name| Seed::new(provider, resource, name, json!({}))));
+    }
+    for customer in all.iter().filter_map(|one| customer(&one.node)) {
+        let made = ["{run}", "{run}0", "{run}1", "{run}2"].map(|run| (format!("cus_{run}"), format!("src_{run}")));
+        let fixed = [(customer.clone(), "src_{run}".to_owned())];
+        for (customer, source) in if customer.contains("{{") { &made[..] } else { &fixed[..] } {
+            seeds.push(Seed::new(
+                "stripe",
+                "sources",
+                source,
+                json!({"type": "card", "token": "tok_visa"}),
+            ));
+            seeds.push(Seed::new(
+                "stripe",
+                "customers",
+                customer,
+                json!({"source": source, "email": "ann@example.com"}),
+            ));
+        }
     }
     let schemas = all
         .iter()

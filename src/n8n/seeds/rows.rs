@@ -13,7 +13,8 @@ use crate::n8n::store::Guards;
 /// Who the rows of a list are about. There are several, so that the retry of a whole node shows.
 const PEOPLE: [(&str, &str); 3] = [("Ann", "ann"), ("Ben", "ben"), ("Cleo", "cleo")];
 /// The parameters that say where a node looks, and for what.
-const PLACES: [&str; 16] = [
+const PLACES: [&str; 17] = [
+    "filterString",
     "documentId",
     "sheetName",
     "filtersUI",
@@ -252,6 +253,12 @@ pub(super) fn conditions(node: &Value) -> Row {
     let older = [("columnToMatchOn", "valueToMatchOn"), ("lookupColumn", "lookupValue")];
     let older = older.map(|(column, value)| (text(&parameters[column]), json!(text(&parameters[value]))));
     let filters = list(&parameters["filters"]["conditions"]).filter_map(condition);
+    // Supabase also takes `status=eq.pending&sent_at=is.null`.
+    let query = text(&parameters["filterString"]);
+    let filters = filters.chain(query.split('&').filter_map(|filter| {
+        let (column, (operator, wanted)) = filter.split_once('=').and_then(|(column, rest)| Some((column, rest.split_once('.')?)))?;
+        condition(&json!({"keyName": column, "condition": operator, "keyValue": wanted.parse::<bool>().map_or(json!(wanted), Value::from)}))
+    }));
     let formula = text(&parameters["filterByFormula"]) + &text(&parameters["additionalOptions"]["filterByFormula"]);
     let all = lookups
         .chain(matched)
@@ -340,6 +347,10 @@ mod tests {
             (
                 json!({"filterByFormula": "AND({Due date} = 'Now', NOT({Sent}), Kind!='')"}),
                 json!({"Due date": "Now", "Sent": null, "Kind": "new"}),
+            ),
+            (
+                json!({"filterString": "state=eq.new&sent=is.false&at=is.null"}),
+                json!({"state": "new", "sent": false, "at": null}),
             ),
             (
                 filters(json!({"keyName": "tries", "condition": "lt", "keyValue": "3"})),

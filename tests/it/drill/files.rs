@@ -13,6 +13,7 @@ const ALL_READ: &str = "`../2` is no version of n8n";
 /// Runs a drill that cannot run, in a folder with these files, and returns what it says.
 fn said(arguments: &[&str], files: &[(&str, &[u8])], input: &[u8]) -> String {
     let folder = tempfile::tempdir().unwrap();
+    std::fs::create_dir(folder.path().join("empty")).unwrap();
     for (name, content) in files {
         std::fs::write(folder.path().join(name), content).unwrap();
     }
@@ -75,16 +76,23 @@ fn a_wrong_target_is_rejected_with_the_cause() {
     ];
     for (arguments, reason) in [
         (&["missing.txt"][..], "cannot read missing.txt: there is no such file"),
-        (&["."], "it is a folder"),
+        (&["empty"], "empty: there is no n8n workflow to drill in it"),
         (&["-"], "standard input: it is empty"),
         (&["-", "-d", "@-"], "only one argument can read standard input"),
         (&["localhost:5678/webhook/order"], "put http:// in front"),
-        (&["a.json", "two.json"], "one URL or file at a time"),
+        (
+            &["a.json", "http://localhost:5678/"],
+            "a drill takes one URL, or workflow files",
+        ),
+        (&["python", "worker.py"], "A command stands behind --"),
+        (&["a.json", "two.json", "cut.json", NO_N8N[0], NO_N8N[1]], ALL_READ),
+        (&["a.json", "--sweep", "cut.json"], "cut.json: no JSON: EOF"),
+        (&[".", "--shard", "3/2"], "write K/N with K from 1 to N"),
         (&["cut.json"], "cut.json: no JSON: EOF"),
         (&["untyped.json"], "node 1 has no `type`"),
         (
-            &["two.json"],
-            "choose one with --workflow NAME:\n  Grüße\n  Other\\u{1b}[2J\n",
+            &["two.json", "--workflow", "Third"],
+            "There are:\n  Grüße\n  Other\\u{1b}[2J\n",
         ),
         (&["two.json", "--workflow", "Grüße", NO_N8N[0], NO_N8N[1]], ALL_READ),
         (
@@ -150,4 +158,59 @@ fn a_flag_without_effect_is_named() {
             .filter_map(|line| line.strip_prefix("ackdrop: ")?.split_once(" has no effect: "));
         assert_eq!(named.map(|(flag, _)| flag).collect::<Vec<_>>(), flags, "{said}");
     }
+}
+
+#[test]
+fn the_shards_of_a_folder_report_each_broken_file_once_in_every_format() {
+    let folder = tempfile::tempdir().unwrap();
+    let names = ["a.json", "b|<i>.JSON", "deep/c.json"];
+    for (name, text) in names
+        .map(|name| (name, "{"))
+        .into_iter()
+        .chain([("node_modules/d.json", "{"), ("package.json", "{}")])
+    {
+        let file = folder.path().join("set").join(name);
+        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+        std::fs::write(file, text).unwrap();
+    }
+    let drill = |shard: &str| {
+        let arguments = [
+            "drill",
+            "set",
+            "set/a.json",
+            "--json",
+            "--junit=x",
+            "--markdown=m",
+            "--html=h",
+            "--badge=b",
+            "--shard",
+            shard,
+        ];
+        let output = Command::new(env!("CARGO_BIN_EXE_ackdrop"))
+            .args(arguments)
+            .current_dir(&folder)
+            .output()
+            .unwrap();
+        let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+        let files = report["workflows"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|drill| drill["file"].as_str().unwrap().replace("set/", ""));
+        (output.status.code().unwrap(), files.collect::<Vec<_>>())
+    };
+    let written = |name: &str| std::fs::read_to_string(folder.path().join(name)).unwrap();
+    assert_eq!(drill("1/2"), (2, vec![names[0].to_owned(), names[2].to_owned()]));
+    assert_eq!(drill("2/2"), (2, vec![names[1].to_owned()]));
+    assert_eq!(drill("4/4"), (0, Vec::new()));
+    assert!(written("b").contains("not everything was tried"));
+    assert_eq!(drill("1/1").1, names);
+    assert_eq!(written("x").matches("<error ").count(), 3);
+    assert!(
+        written("m").contains(r"| ? | set/b\|\<i\>.JSON | Could not run"),
+        "{}",
+        written("m")
+    );
+    assert!(written("m").contains("- set/package.json: no n8n workflow"));
+    assert!(written("h").contains("set/b|&lt;i&gt;.JSON") && !written("h").contains("<i>.JSON"));
 }

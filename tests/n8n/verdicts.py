@@ -1,0 +1,154 @@
+"""Drills of workflow files whose true verdict is known, and of sets of them. Prints a line a case.
+
+    verdicts.py ACKDROP INSTALLED_N8N POSTGRES_BIN [CASE…]
+
+`verdicts/truth.json` has the model-labelled truth. Without SUITE_FULL, only the files marked `sample` are drilled, and n8n is
+killed only in the case `crash`.
+"""
+
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from xml.etree import ElementTree
+
+import files
+import lab
+from files import expect, expect_verdict
+
+CASES = pathlib.Path(__file__).parent / "verdicts"
+TRUTH = json.loads((CASES / "truth.json").read_text())
+WORKFLOWS = lab.SOURCE / "workflows"
+IS_FULL = bool(os.environ.get("SUITE_FULL"))
+# A kill takes a restart of n8n, and a lease in a database the whole hold limit.
+QUICK = [] if IS_FULL else ["--skip=killed", "--skip=lease"]
+
+
+def expect_in(what, part, text):
+    if part not in text:
+        raise AssertionError(f"{what}: {part!r} is not in {text!r}")
+
+
+def expect_truth(truth, drills):
+    """Checks the drills of one file, the worst first."""
+    worst = drills[0]
+    if worst["verdict"] not in truth["accept"]:
+        raise AssertionError(f"{worst['verdict']}, not {truth['accept']}: {worst['findings']}")
+    blamed = {cell["fault"] for cell in worst["cells"] if cell["failed"]}
+    expect("faults that are blamed wrongly", blamed & set(truth.get("clean", [])), set())
+    said = json.dumps([worst["findings"], worst["remarks"], worst.get("n8n")]).replace('\\"', "'")
+    for part in truth.get("says", []):
+        expect_in("the report", part, said)
+
+
+class Verdicts(files.Drills):
+    def __init__(self, here, installed, folder):
+        super().__init__(here.binary, installed, folder)
+        redis = lab.free_port()
+        here.spawn("redis", ["redis-server", "--bind", "127.0.0.1", "--port", redis, "--save", "", "--dir", folder])
+        here.sql("postgres", "CREATE ROLE shop LOGIN PASSWORD 'shop'")
+        for name, schema in (("shop", CASES / "schema.sql"), ("lab", lab.SOURCE / "schema.sql")):
+            here.sql("postgres", f"CREATE DATABASE {name} OWNER {name}")
+            here.sql(name, schema.read_text(), user=name)
+        self.here = here
+        self.env.update(TEST_POSTGRES_PORT=str(here.pg_port), TEST_REDIS_PORT=str(redis), LAB_POSTGRES_PORT=str(here.pg_port))
+        self.env.update(LAB_POSTGRES_HOST="127.0.0.1", LAB_POSTGRES_DATABASE="lab")
+
+    def copies(self, folder, names):
+        folder = self.folder / folder
+        folder.mkdir()
+        for name in names:
+            for file in (name, *TRUTH[name].get("with", [])):
+                shutil.copy(CASES / file, folder)
+        return folder
+
+    def known(self):
+        """one n8n gives each file of a folder its verdict, and one broken file stops nothing"""
+        names = [name for name, truth in TRUTH.items() if IS_FULL or truth.get("sample")]
+        folder = self.copies("known", names)
+        (folder / "cut.json").write_text("{")
+        (folder / "package.json").write_text('{"name": "no workflow"}')
+        junit, summary = self.folder / "drill.xml", self.folder / "drill.md"
+        flags = ["--json", "--credentials", CASES / "credentials.json", "--junit", junit, "--markdown", summary, *QUICK]
+        done = subprocess.run(self.command(folder, *flags), env=self.env, capture_output=True, text=True, timeout=2400)
+        report = json.loads(done.stdout)
+        by_file = {}
+        for drill in report["workflows"]:
+            by_file.setdefault(pathlib.Path(drill["file"]).name, []).append(drill)
+        for name in names:
+            files.passes(f"the verdict on {name}", expect_truth, TRUTH[name], by_file.get(name, [{"verdict": None, "findings": []}]))
+        expect_verdict(done.returncode, report, 1, "duplicate")
+        expect("starts of n8n", done.stderr.count("Starting an n8n"), 1)
+        expect_in("the broken file", "no JSON", by_file["cut.json"][0]["error"])
+        expect_in("what was skipped", "package.json", str(report["skipped"]))
+        order = ["duplicate", "inconclusive", "lost", "safe"]
+        verdicts = [drill["verdict"] for drill in report["workflows"]]
+        expect("the order", verdicts, sorted(verdicts, key=order.index))
+        suites = [suite for suite in ElementTree.parse(junit).getroot() if suite.get("name") != "skipped"]
+        failing = [suite.get("failures") != "0" for suite in suites]
+        expect("the suites that fail", failing, [verdict == "duplicate" for verdict in verdicts])
+        expect("rows of the summary", summary.read_text().count("\n| ✗ |"), verdicts.count("duplicate"))
+
+    def crash(self):
+        """a mark behind the email is safe while n8n lives, and not when it is killed"""
+        code, report, table = self.run(CASES / "mark-after-any-end.json", "--only=1:no-answer", "--only=1:killed")
+        expect("the emails", {scenario: counts[0] for scenario, counts in table.items()}, {"1:no-answer": 1, "1:killed": 2})
+        expect_verdict(code, report, 1, "duplicate")
+
+    def swept(self, sweeper):
+        self.here.sql("lab", "DELETE FROM jobs")
+        flags = ["--credentials", lab.SOURCE / "credentials.json", "--sweep-data", '{"stale_after_minutes": 0}', *QUICK]
+        return self.run(WORKFLOWS / "4-mail.json", *sweeper, *flags)[:2]
+
+    def sweeper(self):
+        """the lab's email with its sweeper is safe, and an unsure one is in review"""
+        code, report = self.swept(["--sweep", WORKFLOWS / "6-sweeper.json"])
+        expect_verdict(code, report, 0, "safe")
+        unsure = [(cell["review"], cell["count"]) for cell in report["cells"] if cell["fault"] in ("no-answer", "killed")]
+        expect("review and emails", unsure, [(True, 1)] * (2 if IS_FULL else 1))
+
+    def resending_sweeper(self):
+        """with a sweeper that resends, found among the files, the same workflow is a duplicate"""
+        flow = json.loads((WORKFLOWS / "6-sweeper.json").read_text())
+        mail = {"fromEmail": "shop@example.com", "toEmail": "={{ $json.payload.email }}", "emailFormat": "text"}
+        mail.update(subject="=Receipt {{ $json.payload.order }} [ref:{{ $json.key }}]", text="Thank you.")
+        flow["nodes"].append(files.node("Resend", "emailSend", 2.1, mail))
+        flow["connections"]["Any?"]["main"][0] = [{"node": "Resend"}]
+        file = self.folder / "resending.json"
+        file.write_text(json.dumps(flow))
+        code, report = self.swept([file])
+        expect_verdict(code, report, 1, "duplicate")
+        expect_in("the advice", "Resend: The sweeper cannot know", report["findings"][0]["fix"])
+
+    def interrupted(self):
+        """Ctrl+C in the middle of a folder writes the report so far, and leaves no n8n"""
+        folder = self.copies("interrupted", ["error-output-alerts.json", "llm-retry.json", "wait-then-resend.json"])
+        command = self.command(folder, "--json", "--skip=killed")
+        drill = subprocess.Popen(command, env=self.env, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        if not any(line.startswith("[2/3]") for line in drill.stderr) or not self.left():
+            raise AssertionError("it was not drilling its second file in an n8n that can be seen")
+        drill.send_signal(signal.SIGINT)
+        report = json.loads(drill.communicate(timeout=120)[0])
+        verdicts = {pathlib.Path(one["file"]).stem: one["verdict"] for one in report["workflows"]}
+        wanted = {"error-output-alerts": "safe", "llm-retry": "inconclusive", "wait-then-resend": "inconclusive"}
+        expect("the verdicts and the exit code", (verdicts, drill.returncode), (wanted, 2))
+        lab.until("the end of all its processes", lambda: not self.left(), patience=30)
+
+
+def main():
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    binary, installed, postgres, *names = sys.argv[1:]
+    with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-verdicts.") as folder:
+        verdicts = Verdicts(here, installed, folder)
+        for name in names or ("known", "crash", "sweeper", "resending_sweeper", "interrupted"):
+            case = getattr(verdicts, name)
+            files.passes(f"workflow files, {name}: {case.__doc__}", case)
+    sys.exit(bool(files.FAILED))
+
+
+if __name__ == "__main__":
+    main()
