@@ -166,3 +166,37 @@ fn refused(path: &str, status: u16, body: &[u8]) -> N8nError {
         why.chars().take(MAX_REASON).collect::<String>()
     ))
 }
+
+#[cfg(test)]
+mod tests {
+    use http::Method;
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::net::TcpListener;
+
+    use super::Api;
+
+    #[tokio::test]
+    async fn no_call_meets_a_connection_that_n8n_is_just_closing() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let api = Api::new(format!("http://{}", listener.local_addr().unwrap()));
+        // It promises to keep each connection, and closes it when a second request comes.
+        let server = async {
+            loop {
+                let (mut stream, mut request) = (listener.accept().await.unwrap().0, [0; 4096]);
+                assert!(stream.read(&mut request).await.unwrap() > 0);
+                stream
+                    .write_all(b"HTTP/1.1 200 OK\r\nkeep-alive: timeout=5\r\ncontent-length: 0\r\n\r\n")
+                    .await
+                    .unwrap();
+                drop(stream.read(&mut request).await);
+            }
+        };
+        let calls = async {
+            for _ in 0..3 {
+                assert_eq!(api.status(Method::POST, "/webhook/a", None).await.unwrap(), 200);
+                tokio::task::yield_now().await;
+            }
+        };
+        tokio::select! { () = server => {}, () = calls => {} }
+    }
+}

@@ -34,6 +34,8 @@ pub struct WorkflowSource {
     pub(super) flow: Flow,
     /// The headers of the event, for a webhook.
     pub(crate) headers: Vec<(String, String)>,
+    /// The objects of the user's seed file, which no sample replaces.
+    pub(crate) own_objects: Value,
     /// The event for its trigger, as JSON with `{run}`. Without one, it is made from what the workflow reads.
     pub event: Option<Value>,
     /// The owner's credentials, as `n8n export:credentials --decrypted` writes them.
@@ -64,6 +66,7 @@ impl WorkflowSource {
             flow,
             name,
             headers: Vec::new(),
+            own_objects: Value::Null,
             event: None,
             credentials: Vec::new(),
             mends: true,

@@ -16,6 +16,7 @@ use super::event::with_run;
 use super::flow::{list, text};
 use super::process::N8n;
 use super::seeds::{Table, objects, tables};
+use super::source::WorkflowSource;
 use super::store::{keeps_history, uses_static_data};
 use crate::client::SuiteClient;
 
@@ -58,6 +59,7 @@ pub(super) struct Stage {
     suite: SuiteClient,
     /// Whether nobody else uses the suite, so that it can be reset and seeded.
     has_own_suite: bool,
+    own_objects: Value,
     /// The path of the project's Data Tables, once one is needed.
     tables_path: Option<String>,
     /// The tables that the drill has created, each with its id and columns.
@@ -66,11 +68,12 @@ pub(super) struct Stage {
 }
 
 impl Stage {
-    pub(super) fn new(n8n: Arc<N8n>, suite: SuiteClient, has_own_suite: bool) -> Self {
+    pub(super) fn new(n8n: Arc<N8n>, suite: SuiteClient, source: &WorkflowSource) -> Self {
         Self {
             n8n,
             suite,
-            has_own_suite,
+            has_own_suite: source.has_own_suite,
+            own_objects: source.own_objects.clone(),
             tables_path: None,
             tables: BTreeMap::new(),
             copies: Vec::new(),
@@ -99,6 +102,7 @@ impl Stage {
             let again = ("/_objects/openai/rules/again".to_owned(), json!({"again": true}));
             let seeds = objects(&subjects)
                 .into_iter()
+                .filter(|seed| !seed.is_in(&self.own_objects))
                 .map(|seed| (seed.path(digits), with_run(&seed.fields, digits)));
             for (path, fields) in seeds.chain([again]) {
                 // If a mock rejects a seed, its node finds nothing and is reported as replaced.

@@ -98,7 +98,7 @@ impl Workflow {
         for member in &mut bundle.members {
             credentials::assign(&n8n, &mut member.flow, &library.types, &source.credentials).await?;
         }
-        let mut stage = Stage::new(Arc::clone(&n8n), suite.clone(), source.has_own_suite);
+        let mut stage = Stage::new(Arc::clone(&n8n), suite.clone(), source);
         let mut rehearsal = Rehearsal {
             n8n: &n8n,
             suite: &suite,

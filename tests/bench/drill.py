@@ -81,7 +81,7 @@ def drill(binary, writes, flags=()):
 
 
 def drill_files(binary, count):
-    """Returns the seconds for so many copies of the workflow, without kills. Ends the benchmark unless it finds their duplicates."""
+    """Returns the seconds for so many copies of the workflow, without kills. Ends the benchmark unless they are duplicates."""
     with tempfile.TemporaryDirectory(prefix="ackdrop-bench-") as folder:
         copies = [shutil.copy(WORKFLOW, f"{folder}/{number}.json") for number in range(count)]
         has_kills = "--skip" in subprocess.run([binary, "drill", "--help"], capture_output=True, text=True, check=True).stdout

@@ -80,7 +80,9 @@ class Verdicts(files.Drills):
         for drill in report["workflows"]:
             by_file.setdefault(pathlib.Path(drill["file"]).name, []).append(drill)
         for name in names:
-            files.passes(f"the verdict on {name}", expect_truth, TRUTH[name], by_file.get(name, [{"verdict": None, "findings": []}]))
+            files.passes(
+                f"the verdict on {name}", expect_truth, TRUTH[name], by_file.get(name, [{"verdict": None, "findings": []}])
+            )
         expect_verdict(done.returncode, report, 1, "duplicate")
         expect("starts of n8n", done.stderr.count("Starting an n8n"), 1)
         expect_in("the broken file", "no JSON", by_file["cut.json"][0]["error"])

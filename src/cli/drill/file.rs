@@ -6,6 +6,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use super::arguments::{Drill, Target};
+use super::server::UsedServer;
 use super::triggers::body;
 use crate::cli::{CommandError, Console};
 use crate::drill::{Subject, header_argument, quoted, quoted_without_secrets};
@@ -69,7 +70,7 @@ pub(super) struct Inputs {
 
 impl Drill {
     /// Reads and checks all files. One that is broken is an error only if it is the only one.
-    pub(super) fn inputs(&self, has_own_server: bool, console: &mut Console<'_>) -> Result<Inputs, CommandError> {
+    pub(super) fn inputs(&self, server: &UsedServer, console: &mut Console<'_>) -> Result<Inputs, CommandError> {
         let (mut given, others) = self.read_workflows(console)?;
         let sweeper = self.sweep_file(Target::File(""));
         let candidates: Vec<usize> = (0..given.len()).filter(|at| !given[*at].is_sweeper).collect();
@@ -123,7 +124,8 @@ impl Drill {
         };
         for GivenWorkflow { source, .. } in &mut given {
             (source.mends, source.timeout, source.has_own_suite) =
-                (!self.file.no_mending, self.timeout, has_own_server);
+                (!self.file.no_mending, self.timeout, server.own.is_some());
+            source.own_objects = server.seeded.clone();
             (source.event, source.headers, source.credentials) =
                 (parsed(&event)?, headers.clone(), credentials.clone());
         }

@@ -7,6 +7,8 @@ use crate::cli::assert::junit::{self, Case};
 use crate::cli::{CommandError, CommandOutcome, Console};
 use crate::drill::{DrillSet, Verdict, report};
 
+type Render = fn(&DrillSet) -> String;
+
 impl Drill {
     /// Fails before any run if a report has no place.
     pub(super) fn check_outputs(&self) -> Result<(), CommandError> {
@@ -40,7 +42,7 @@ impl Drill {
             write(file, &report::set::html(set))?;
             writeln!(console.err, "Report:  {}", file.display())?;
         }
-        let others: [(_, fn(&DrillSet) -> String); 3] = [
+        let others: [(_, Render); 3] = [
             (&self.badge, report::set::badge),
             (&self.junit, junit),
             (&self.markdown, report::markdown),

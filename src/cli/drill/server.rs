@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::Method;
+use serde_json::Value;
 
 use super::arguments::{Drill, Target};
 use crate::Suite;
@@ -20,6 +21,8 @@ pub(super) struct UsedServer {
     pub(super) client: SuiteClient,
     /// The server, if the drill started it.
     pub(super) own: Option<Suite>,
+    /// The objects of `--seed`.
+    pub(super) seeded: Value,
 }
 
 /// What every process of a drill is started with. Empty if it starts none.
@@ -55,7 +58,11 @@ impl UsedServer {
             return Err(CommandError::Usage(text));
         }
         if is_used {
-            return Ok(Self { client, own: None });
+            return Ok(Self {
+                client,
+                own: None,
+                seeded: Value::Null,
+            });
         }
         // A workflow that runs already can only know the usual ports. All others learn the ports from variables.
         let builder = match target {
@@ -68,8 +75,10 @@ impl UsedServer {
             .provider
             .iter()
             .fold(builder, |builder, file| builder.provider_file(file));
+        let mut seeded = Value::Null;
         if let Some(name) = &drill.seed {
             let seed = SeedFile::read(name).map_err(|why| CommandError::Usage(format!("--seed: {why}")))?;
+            seeded = seed.objects.clone();
             builder = builder.seed(name, seed.objects);
         }
         // Unknown hosts are mocked too, so that a workflow reaches its end.
@@ -85,6 +94,7 @@ impl UsedServer {
         Ok(Self {
             client,
             own: Some(suite),
+            seeded,
         })
     }
 

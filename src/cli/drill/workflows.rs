@@ -51,7 +51,7 @@ impl Drill {
             others,
             sweep_event,
             arguments,
-        } = self.inputs(server.own.is_some(), console)?;
+        } = self.inputs(server, console)?;
         let (mut set, is_alone) = (
             DrillSet::default(),
             given.iter().filter(|one| !one.is_sweeper).count() == 1,

@@ -44,6 +44,11 @@ impl Seed {
         }
     }
 
+    /// Returns whether a seed file has an object of this id.
+    pub(super) fn is_in(&self, file: &Value) -> bool {
+        !file[self.provider][self.resource][&self.id].is_null()
+    }
+
     /// Returns its path in the admin API, in the run with these digits.
     pub(super) fn path(&self, digits: &str) -> String {
         let id = super::event::with_run(&self.id.as_str().into(), digits);

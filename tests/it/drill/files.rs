@@ -214,3 +214,32 @@ fn the_shards_of_a_folder_report_each_broken_file_once_in_every_format() {
     assert!(written("m").contains("- set/package.json: no n8n workflow"));
     assert!(written("h").contains("set/b|&lt;i&gt;.JSON") && !written("h").contains("<i>.JSON"));
 }
+
+#[test]
+fn the_default_n8n_is_installed_from_the_lock_file_with_progress() {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    let folder = tempfile::tempdir().unwrap();
+    let npm = r#"#!/bin/sh
+for prefix; do :; done
+for n in $(seq 450); do echo "npm http fetch GET 200 /a/-/a-$n.tgz" >&2; done
+echo "npm $1 with $(grep -c '"node_modules/n8n"' "$prefix/package-lock.json") locked n8n" >&2
+exit 1"#;
+    std::fs::write(folder.path().join("npm"), npm).unwrap();
+    std::fs::set_permissions(folder.path().join("npm"), std::fs::Permissions::from_mode(0o755)).unwrap();
+    std::fs::write(folder.path().join("a.json"), WORKFLOW).unwrap();
+    let path = format!("{}:{}", folder.path().display(), std::env::var("PATH").unwrap());
+    let mut drill = Command::new(env!("CARGO_BIN_EXE_ackdrop"));
+    drill.args(["drill", "a.json", "--n8n", "2.41.1"]).current_dir(&folder);
+    let said = drill
+        .env("PATH", path)
+        .env("XDG_CACHE_HOME", folder.path())
+        .output()
+        .unwrap()
+        .stderr;
+    let said = String::from_utf8(said).unwrap();
+    assert!(
+        said.contains("  400 of at most ") && said.contains("npm ci with 1 locked n8n"),
+        "{said}"
+    );
+}
