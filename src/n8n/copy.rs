@@ -4,12 +4,13 @@ use serde_json::{Value, json};
 
 use super::bundle::{Bundle, Member};
 use super::control::Control;
-use super::event::{RUN_NUMBER, compared};
+use super::event::compared;
 use super::execution::ADDED;
 use super::flow::{Flow, name, service, short_kind};
 use super::fork::output_towards;
 use super::seeds::{expressions, table_name};
 use super::store::{is_unseen, keeps_history};
+use super::values::RUN_NUMBER;
 
 /// The pause between two tries of a node, in milliseconds.
 pub(super) const RETRY_PAUSE: u32 = 10;

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::change::{Change, ChangeKind};
-use super::event::value;
 use super::flow::{Flow, kind, short_kind};
 use super::node_type::{NodeTypes, Property};
 use super::reading::{Hint, Step, is_address};
 use super::store::Guards;
+use super::values::value;
 
 /// Items that stand in for the output of nodes, by node.
 pub(super) type Pins = BTreeMap<String, Value>;

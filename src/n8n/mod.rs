@@ -3,12 +3,12 @@
 //! [`install`](find) finds or installs n8n, [`N8n`] is one that runs, and [`Workflow`] is one trigger that is ready for a drill.
 //!
 //! - The files: `file`, `files`, `source` and `flow`.
-//! - What a file says: `node_type`, `reading` (the fields that expressions read), `fork`, `payments`, `event` (sample items), `store` (guards) and
-//!   `plan` (triggers and sweepers).
+//! - What a file says: `node_type`, `reading` (the fields that expressions read), `fork`, `payments`, `values` and `event` (sample items),
+//!   `store` (guards), `plan` (triggers) and `sweepers`.
 //! - What runs: `bundle` (the workflows of one drill), `credentials`, `seeds`, `copy` (their JSON) and `stage` (the state before a run).
 //! - Reaching the writes: `rehearsal`, with `mending` before a run and `obstacles` after one. Each [`Change`] is reported.
 //! - n8n itself: `install`, `process`, `api`, `control`, `watch` (the executions of a run) and `execution`.
-//! - For the report: `insight` and `advice`.
+//! - For the report: `insight`, `doubts` and `advice`.
 
 mod advice;
 mod api;
@@ -17,6 +17,7 @@ mod change;
 mod control;
 mod copy;
 mod credentials;
+mod doubts;
 mod event;
 mod execution;
 mod file;
@@ -37,6 +38,8 @@ mod seeds;
 mod source;
 mod stage;
 mod store;
+mod sweepers;
+mod values;
 mod watch;
 mod workflow;
 

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::event::{RUN_NUMBER, item};
+use super::event::item;
 use super::flow::Flow;
 use super::mending::call_tools;
+use super::values::RUN_NUMBER;
 use super::{N8nError, file};
 use crate::input;
 

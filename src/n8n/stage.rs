@@ -12,12 +12,12 @@ use tokio::time::{Instant, sleep};
 use super::N8nError;
 use super::bundle::Bundle;
 use super::copy::{Target, Variant, copy, primer};
-use super::event::with_run;
 use super::flow::{list, text};
 use super::process::N8n;
 use super::seeds::{Table, objects, tables};
 use super::source::WorkflowSource;
 use super::store::{keeps_history, uses_static_data};
+use super::values::with_run;
 use crate::client::SuiteClient;
 
 /// How long an activated webhook may take until it listens.

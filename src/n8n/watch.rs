@@ -12,11 +12,11 @@ use tokio::time::{Instant, sleep};
 use super::N8nError;
 use super::bundle::Bundle;
 use super::copy::Target;
-use super::event::with_run;
 use super::execution::{Execution, NodeRun};
 use super::flow::text;
 use super::process::N8n;
 use super::stage::Copies;
+use super::values::with_run;
 use crate::client::SuiteClient;
 
 /// The most calls that one execution may make. Some published workflows never end.

@@ -51,7 +51,7 @@ impl Seed {
 
     /// Returns its path in the admin API, in the run with these digits.
     pub(super) fn path(&self, digits: &str) -> String {
-        let id = super::event::with_run(&self.id.as_str().into(), digits);
+        let id = super::values::with_run(&self.id.as_str().into(), digits);
         let id = utf8_percent_encode(id.as_str().unwrap_or_default(), NON_ALPHANUMERIC);
         format!("/_objects/{}/{}/{id}", self.provider, self.resource)
     }

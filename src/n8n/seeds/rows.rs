@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::{Row, Subject};
-use crate::n8n::event::{RUN_NUMBER, compared, complete, value, with_fresh_ids};
+use crate::n8n::event::{compared, complete};
 use crate::n8n::flow::{Flow, list, name, service, text};
 use crate::n8n::reading::{Hint, Step, put};
 use crate::n8n::store::Guards;
+use crate::n8n::values::{RUN_NUMBER, value, with_fresh_ids};
 
 /// Who the rows of a list are about. There are several, so that the retry of a whole node shows.
 const PEOPLE: [(&str, &str); 3] = [("Ann", "ann"), ("Ben", "ben"), ("Cleo", "cleo")];

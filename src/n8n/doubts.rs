@@ -1,0 +1,225 @@
+//! What a drill of the copy cannot say about the file: nodes that were replaced, found nothing or never ran.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+use time::OffsetDateTime;
+
+use super::bundle::Entry;
+use super::change::{Change, ChangeKind};
+use super::flow::{continues, name, service, text};
+use super::insight::{Insight, Node, quoted};
+use super::store::{is_unexplained, uses_server};
+
+impl Insight {
+    fn changes(&self) -> impl Iterator<Item = (usize, &Change)> {
+        let members = self.bundle.members.iter().enumerate();
+        members.flat_map(|(at, member)| member.changes.iter().map(move |change| (at, change)))
+    }
+
+    /// Returns whether equal calls may be equal only because their samples are.
+    pub(crate) fn has_samples(&self) -> bool {
+        let has = |member: &super::bundle::Member| {
+            !member.pins.is_empty() || !member.completed.is_empty() || member.samples.counts().any(|(_, rows)| rows > 1)
+        };
+        let asks_model = self
+            .bundle
+            .nodes()
+            .any(|node| super::flow::kind(node).contains("langchain") || service(node) == "openAi");
+        self.bundle.members.iter().any(has)
+            || asks_model
+            || self.changes().any(|(_, change)| {
+                matches!(
+                    change.kind,
+                    ChangeKind::Filled(_) | ChangeKind::FixedValues(_) | ChangeKind::Forced | ChangeKind::GoesOn(_)
+                )
+            })
+    }
+
+    /// Returns the replaced node that may have stopped a repeat of the call of this time, and whether it may even do so within one execution.
+    pub(crate) fn replaced_guard_at(&self, time: OffsetDateTime) -> Option<(String, bool)> {
+        let nodes = self.nodes_at(time);
+        let is_before = |(member, change): &(usize, &Change)| {
+            let flow = &self.bundle.members[*member].flow;
+            self.bundle.members[*member].writes.contains(&change.node)
+                || nodes.is_empty()
+                || nodes
+                    .iter()
+                    .any(|node| node.member != *member || flow.leads(&change.node, node.name()))
+        };
+        let is_in_loop = |(member, change): &(usize, &Change)| {
+            let flow = &self.bundle.members[*member].flow;
+            nodes.iter().any(|node| {
+                node.member == *member
+                    && continues(node.json)
+                    && node.json["retryOnFail"] != true
+                    && flow.leads(node.name(), &change.node)
+            })
+        };
+        let guard = self
+            .changes()
+            .filter(|(_, change)| change.is_guard)
+            .filter(is_before)
+            .max_by_key(is_in_loop)?;
+        Some((guard.1.to_string(), is_in_loop(&guard)))
+    }
+
+    /// Returns why a drill without a duplicate says nothing about the file: a guard, read or write was replaced, or never ran.
+    pub(crate) fn doubt(&self) -> Option<String> {
+        let decides = |(at, change): &(usize, &Change)| {
+            let member = &self.bundle.members[*at];
+            let node = member.flow.node(&change.node);
+            let is_write = member.writes.contains(&change.node)
+                || node.is_some_and(|node| self.bundle.types.writes(node) || super::plan::calls_workflow(node));
+            let is_unknown =
+                matches!(change.kind, ChangeKind::LeftOut(_)) && node.is_some_and(|node| service(node) == "noOp");
+            let is_replaced = matches!(
+                change.kind,
+                ChangeKind::Sampled(_) | ChangeKind::LeftOut(_) | ChangeKind::GoesOn(_)
+            );
+            // A guard only matters to a second run. But nobody knows what a database holds, or what a fork tests that reads no item.
+            let is_opaque = node.is_some_and(uses_server)
+                || member.flow.original["nodes"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .any(|own| own["name"] == *change.node && is_unexplained(own));
+            let is_guard = (change.is_guard || matches!(change.kind, ChangeKind::FixedValues(_)))
+                && (self.bundle.runs_again() || is_opaque);
+            let has_run = self.has_run(*at, &change.node) || member.flow.before(&change.node).is_empty();
+            has_run && (is_guard || is_unknown || (is_replaced && is_write))
+        };
+        let replaced = self.changes().find(decides).map(|(_, change)| format!("{change}."));
+        let waiting = || {
+            let history = self.history();
+            let execution = history
+                .values()
+                .flatten()
+                .find(|execution| execution.waiting.is_some())?;
+            let (member, node) = (&self.bundle.members[execution.member], execution.waiting.as_deref()?);
+            let is_open = member.writes.iter().any(|write| member.flow.leads(node, write));
+            is_open.then(|| {
+                format!(
+                    "{} still waits for a person, so the writes behind it did not run.",
+                    quoted(node)
+                )
+            })
+        };
+        let idle_mark = self.bundle.idle_mark.as_ref().map(|(reader, mark)| {
+            format!(
+                "Even without a fault, the next tick does the same work again. Check that {} finds what {} writes.",
+                quoted(reader),
+                quoted(mark)
+            )
+        });
+        replaced
+            .or_else(waiting)
+            .or_else(|| self.unknown_list())
+            .or(idle_mark)
+            .or_else(|| self.idle_resend())
+    }
+
+    /// Returns the doubt about a schedule that takes its work from a service without a mock, and writes there too.
+    fn unknown_list(&self) -> Option<String> {
+        let (member, guards) = (&self.bundle.members[0], self.bundle.guards(0));
+        let is_unknown = |node: &&Value| {
+            let is_empty = !self
+                .history()
+                .values()
+                .flatten()
+                .any(|execution| execution.productive.contains(name(node)));
+            service(node) == "httpRequest" && guards.reads_state(name(node)) && is_empty && self.has_run(0, name(node))
+        };
+        let node = member.flow.nodes.iter().filter(|_| self.ticks()).find(is_unknown)?;
+        Some(format!(
+            "{} reads the work from a service without a mock, which forgets what was marked as done.",
+            quoted(name(node))
+        ))
+    }
+
+    /// Returns the doubt about a sweeper that never had a job, and has a node that looks like the worker's own write.
+    fn idle_resend(&self) -> Option<String> {
+        let writes = |entry: &Entry| {
+            let member = &self.bundle.members[entry.member];
+            let behind = member
+                .writes
+                .iter()
+                .filter(|write| member.flow.leads(&entry.node, write));
+            behind
+                .filter_map(|write| {
+                    Some(Node {
+                        member: entry.member,
+                        json: member.flow.node(write)?,
+                    })
+                })
+                .collect::<Vec<_>>()
+        };
+        let (worker, sweepers) = (
+            writes(&self.bundle.entries[0]),
+            self.bundle.entries[1..].iter().flat_map(writes).collect::<Vec<_>>(),
+        );
+        // An alert goes to a fixed recipient of its own.
+        let is_like = |one: &Node<'_>, other: &Node<'_>| {
+            let places = ["toEmail", "sendTo", "toRecipients", "to", "chatId", "channelId", "url"];
+            let [own, theirs] = [one, other].map(|node| {
+                places
+                    .iter()
+                    .map(|place| text(&node.json["parameters"][place]))
+                    .collect::<String>()
+            });
+            let is_update = self
+                .bundle
+                .types
+                .text(one.json, "operation")
+                .to_lowercase()
+                .contains("up");
+            service(one.json) == service(other.json)
+                && !is_update
+                && (own == theirs || (own.contains("{{") && theirs.contains("{{") && !one.has_timeout()))
+        };
+        let is_idle = !sweepers.iter().any(|node| self.has_run(node.member, node.name()));
+        let resend = sweepers
+            .iter()
+            .find(|node| is_idle && worker.iter().any(|write| is_like(node, write)))?;
+        Some(format!(
+            "The sweeper found no job, and {} may send one again. Set its age limit to 0 for the drill.",
+            quoted(resend.name())
+        ))
+    }
+
+    fn has_run(&self, member: usize, node: &str) -> bool {
+        self.history()
+            .values()
+            .flatten()
+            .any(|execution| execution.member == member && execution.ran(node))
+    }
+
+    /// Returns the writes that no scenario has reached although no failure stands before them, each with whether it repeats by itself.
+    pub(crate) fn unreached(&self) -> Vec<(String, bool)> {
+        let mut found = Vec::new();
+        let mut next = vec![(0, self.bundle.entries[0].node.as_str())];
+        let mut seen = BTreeSet::new();
+        while let Some((at, start)) = next.pop() {
+            let member = &self.bundle.members[at];
+            for node in member
+                .flow
+                .without_errors_from(start)
+                .into_iter()
+                .filter(|node| seen.insert((at, *node)))
+            {
+                let json = member.flow.node(node).unwrap_or(&Value::Null);
+                if let Some(callee) = member.calls.get(node) {
+                    let triggers = self.bundle.members[*callee]
+                        .flow
+                        .nodes
+                        .iter()
+                        .filter(|node| service(node) == "executeWorkflowTrigger");
+                    next.extend(triggers.map(|trigger| (*callee, name(trigger))));
+                } else if member.writes.iter().any(|write| write == node) && !self.has_run(at, node) {
+                    found.push((node.to_owned(), json["retryOnFail"] == true));
+                }
+            }
+        }
+        found
+    }
+}
