@@ -51,6 +51,14 @@ impl<'c> CallsByNode<'c> {
             // A model's failure matters only for what the workflow does next.
             point if !self.baseline.main_effect(call).matters() => is_plain_drop && point == Point::AfterCommit,
             _ if !self.is_first(call) => is_plain_drop,
+            _ if scenario.fault == Injection::DropAndLag => {
+                let provider = &self.baseline.calls[call].request.provider;
+                self.baseline
+                    .run
+                    .requests
+                    .iter()
+                    .any(|request| request.provider == *provider && !request.is_work())
+            }
             point => scenario.fault != Injection::Kill || point == Point::AfterCommit,
         }
     }

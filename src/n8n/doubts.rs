@@ -86,7 +86,13 @@ impl Insight {
                     .any(|own| own["name"] == *change.node && is_unexplained(own));
             let is_guard = (change.is_guard || matches!(change.kind, ChangeKind::FixedValues(_)))
                 && (self.bundle.runs_again() || is_opaque);
-            let has_run = self.has_run(*at, &change.node) || member.flow.before(&change.node).is_empty();
+            // No event is chosen for the branch of a sub-workflow that was not given, because its writes are unknown.
+            let is_missing = node.is_some_and(super::plan::calls_workflow)
+                && member
+                    .flow
+                    .without_errors_from(&self.bundle.entries[0].node)
+                    .contains(change.node.as_str());
+            let has_run = is_missing || self.has_run(*at, &change.node) || member.flow.before(&change.node).is_empty();
             has_run && (is_guard || is_unknown || (is_replaced && is_write))
         };
         let replaced = self.changes().find(decides).map(|(_, change)| format!("{change}."));

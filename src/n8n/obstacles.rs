@@ -6,7 +6,7 @@ use super::bundle::Member;
 use super::change::{Change, ChangeKind};
 use super::event::{item, merge};
 use super::execution::Execution;
-use super::flow::{Flow, continues, short_kind, text};
+use super::flow::{Flow, continues, service, short_kind, text};
 use super::fork::{is_fork, output_towards};
 use super::mending::{fix_values, replace_ids};
 use super::node_type::NodeTypes;
@@ -219,6 +219,28 @@ impl Member {
                 return Some(Change::new(failed, ChangeKind::Filled(replaced)));
             }
         }
+        let usable = match () {
+            () if error.contains("Mime type doesn't match") => json!({"loader": "textLoader"}),
+            () if error.contains("No prompt specified") => {
+                json!({"promptType": "define", "text": "={{ JSON.stringify($json) }}"})
+            }
+            () => json!({}),
+        };
+        let parameters = &mut self.flow.node_mut(failed)?["parameters"];
+        let other: Vec<_> = usable
+            .as_object()?
+            .iter()
+            .filter(|(name, value)| parameters[*name] != **value)
+            .collect();
+        if !other.is_empty() {
+            other
+                .iter()
+                .for_each(|(name, value)| parameters[*name] = (*value).clone());
+            return Some(Change::new(
+                failed,
+                ChangeKind::Filled(other.iter().map(|(name, _)| (*name).clone()).collect()),
+            ));
+        }
         let node = self.flow.node(failed)?;
         // What a tool or a loader of files gets, its agent or store was given.
         let root = root_of(&self.flow, failed).map(str::to_owned);
@@ -287,7 +309,9 @@ impl Member {
     pub(super) fn drop_reads(&mut self, execution: &Execution) {
         let is_read = |write: &String| {
             let is_request = self.flow.node(write).is_some_and(|node| {
-                matches!(short_kind(node), "httpRequest" | "graphql") && node["disabled"] != true && !continues(node)
+                matches!(service(node), "httpRequest" | "toolHttpRequest" | "graphql")
+                    && node["disabled"] != true
+                    && !continues(node)
             });
             is_request
                 && execution.ran(write)

@@ -151,6 +151,14 @@ impl N8n {
         self.kill();
         // With this file, n8n pauses for ten seconds.
         let _ = std::fs::remove_file(self.folder.join(".n8n/crash.journal"));
+        // From these, n8n would report the executions of earlier crashes once more, and start their error workflows.
+        let files = std::fs::read_dir(self.folder.join(".n8n"))
+            .into_iter()
+            .flatten()
+            .flatten();
+        for log in files.filter(|file| file.file_name().to_string_lossy().starts_with("n8nEventLog-")) {
+            let _ = std::fs::remove_file(log.path());
+        }
         let child = self.spawn().map_err(|error| failed(&error))?;
         let group = child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
         *self.process() = group.map(|group| (child, group));

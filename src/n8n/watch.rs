@@ -13,7 +13,7 @@ use super::N8nError;
 use super::bundle::Bundle;
 use super::copy::Target;
 use super::execution::{Execution, NodeRun};
-use super::flow::text;
+use super::flow::{list, text};
 use super::process::N8n;
 use super::stage::Copies;
 use super::values::with_run;
@@ -290,13 +290,29 @@ impl Watch {
         Ok(())
     }
 
+    /// Returns the HTML of the newest emails. The journal has only their text, without the links.
+    async fn last_emails(&self) -> Result<String, N8nError> {
+        let (_, inbox) = self.suite.json(Method::GET, "/_mail?limit=10", None).await?;
+        let mut html = String::new();
+        for id in list(&inbox["mails"]).map(|email| text(&email["id"])) {
+            let raw = self
+                .suite
+                .call(Method::GET, &format!("/_mail/{id}/raw"), None)
+                .await
+                .unwrap_or_default();
+            let email = mail_parser::MessageParser::default().parse(&raw[..]);
+            html.extend(email.as_ref().and_then(|email| email.body_html(0)));
+        }
+        Ok(html)
+    }
+
     /// Follows the link in the message for whose response an execution waits. Returns whether there was one.
     async fn approve(&self, id: u64, seen: &mut Seen) -> Result<bool, N8nError> {
         let (journal, _) = self
             .suite
             .json(Method::GET, "/_events?order=newest&limit=30&summary=true", None)
             .await?;
-        let journal = String::from_utf8_lossy(&journal).replace("&amp;", "&");
+        let journal = (self.last_emails().await? + &String::from_utf8_lossy(&journal)).replace("&amp;", "&");
         let start = format!("/webhook-waiting/{id}/");
         let links = journal
             .match_indices(&start)

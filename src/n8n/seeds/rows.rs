@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use time::format_description::well_known::Rfc3339;
+use time::{Duration, OffsetDateTime};
 
 use super::{Row, Subject};
 use crate::n8n::event::{compared, complete};
@@ -236,6 +238,19 @@ fn row<'g>(guards: Guards<'g>, node: &'g str, filter: &Row, person: usize, aims:
         .replace("{run}", &format!("{{run}}{person}"))
         .replace(RUN_NUMBER, &format!("{RUN_NUMBER}{person}"));
     let mut row: Row = serde_json::from_str(&own).unwrap_or_default();
+    // One row is due now, one overdue and one soon, so that a script which compares dates finds one.
+    let (now, shift) = (
+        OffsetDateTime::now_utc(),
+        Duration::days([0, -10, 2][person % PEOPLE.len()]),
+    );
+    for value in row.values_mut() {
+        let date = value
+            .as_str()
+            .and_then(|text| OffsetDateTime::parse(text, &Rfc3339).ok());
+        if date.is_some_and(|date| (now - date).abs() < Duration::MINUTE) {
+            *value = json!((now + shift).format(&Rfc3339).unwrap_or_default());
+        }
+    }
     row.extend(filter.clone());
     if row.values().all(|value| value == "") {
         // A service does not return an empty row.
