@@ -127,7 +127,7 @@ async fn a_body_tells_a_duplicate_though_the_upstream_answers_before_it_is_compl
                     assert_eq!(conn.answer().await.status, 201);
                     assert_eq!(app.now("pay").duplicates, before, "{path}");
                     conn.send(later).await;
-                    let correlated = |app: &App| !app.entries().pop().unwrap().correlations.is_empty();
+                    let correlated = |app: &App| app.entries().iter().all(|entry| !entry.correlations.is_empty());
                     app.until("the whole body", correlated).await;
                     assert_eq!(app.now("pay").duplicates, before + duplicates, "{path}");
                 }
