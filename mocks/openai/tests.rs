@@ -286,3 +286,16 @@ fn images_speech_and_transcripts_have_the_form_that_clients_read() {
     assert_eq!(form.operation.effects, ["completion"]);
     assert_eq!(body(&openai.send(&form)), json!({"text": "ok"}));
 }
+
+#[test]
+fn only_an_embedding_of_mistral_has_an_id() {
+    let has_id = |model: &str| {
+        body(&post(
+            &openai(),
+            "/v1/embeddings",
+            &json!({"model": model, "input": "a"}),
+        ))["id"]
+            .is_string()
+    };
+    assert!(has_id("mistral-embed") && !has_id("text-embedding-3-small"));
+}

@@ -36,7 +36,14 @@ pub(crate) fn create(tx: &mut Tx<'_>, body: &Value) -> OpenAiResult {
     let id = tx.new_id("emb_");
     tx.effect("embedding", &id);
     let usage = json!({"prompt_tokens": used, "total_tokens": used});
-    let _ = write!(json, r#"],"model":{},"usage":{usage}}}"#, body["model"]);
+    // Mistral's clients reject a response without an id, and OpenAI's has none.
+    let is_mistral = body["model"].as_str().is_some_and(|model| model.contains("stral"));
+    let id = if is_mistral {
+        format!(r#","id":"{id}""#)
+    } else {
+        String::new()
+    };
+    let _ = write!(json, r#"],"model":{},"usage":{usage}{id}}}"#, body["model"]);
     Ok(json_response(200, json))
 }
 
