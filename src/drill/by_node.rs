@@ -69,6 +69,9 @@ impl<'c> CallsByNode<'c> {
         let times_out = name.scenario.waits() && name.scenario.redelivery == Redelivery::AfterError;
         match name.scenario.fault {
             Injection::Kill if !self.insight.resumes_after_kill() => Some("nothing starts the job again after a crash"),
+            Injection::Error(Some(_)) if !self.insight.may_read_status(time) => {
+                Some("the workflow treats all error statuses alike")
+            }
             _ if times_out && !self.insight.nodes_at(time).iter().any(|node| node.has_timeout()) => {
                 Some("only an HTTP Request node has a timeout to shorten")
             }

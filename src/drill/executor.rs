@@ -1,5 +1,7 @@
 //! One run: sends the event, sends it again as the scenario says, and waits until nothing more can be expected.
 
+mod crash;
+
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
@@ -24,7 +26,7 @@ use super::trigger_end::{EndKind, TriggerEnd};
 use super::verdict::judge;
 use crate::client::ClientError;
 use crate::ledger::summary::Transport;
-use crate::n8n::{Insight, N8nError, Start, Variant, Workflow};
+use crate::n8n::{Insight, N8nError, Start, Variant};
 
 /// How long nothing must come when nothing is expected, if each call shows its run. A later call still counts for the right run.
 const SHORT_QUIET: Duration = Duration::from_millis(200);
@@ -32,10 +34,6 @@ const SHORT_QUIET: Duration = Duration::from_millis(200);
 const CAREFUL_QUIET: Duration = Duration::from_secs(1);
 /// The time between two looks at processes and timers.
 const POLL: Duration = Duration::from_millis(25);
-/// How long the connection of a killed process may stay open.
-const KILL_LIMIT: Duration = Duration::from_secs(3);
-/// How long a restarted worker may take until it does a job.
-const RESTART_LIMIT: Duration = Duration::from_secs(60);
 
 /// Why a run ends early.
 enum Interruption {
@@ -195,7 +193,9 @@ impl Execution<'_> {
             && options.trigger.can_come_twice()
             && (self.name.call.is_none() || judge(self.baseline, self.name, &self.run).duplicates.is_empty())
         {
-            options.stop.run_until_cancelled(sleep(pause)).await;
+            if options.insight().is_none_or(|insight| insight.may_read_clock()) {
+                options.stop.run_until_cancelled(sleep(pause)).await;
+            }
             self.start(TryReason::AfterSuccess);
         }
         self.settle(false).await
@@ -407,107 +407,5 @@ impl Execution<'_> {
             () if is_expected || (is_patient && is_last) || (baseline.is_async && !baseline.is_marked) => quiet,
             () => short,
         }
-    }
-
-    /// Kills the worker, or else the command, while a request is held. Starts the worker again.
-    async fn kill(&mut self, request: u64) -> Result<(), Interruption> {
-        let Session {
-            options,
-            recorder,
-            worker,
-            ..
-        } = self.session;
-        self.run.killed_after = Some(recorder.lock().last_id());
-        let limit = match (&options.worker, options.workflow()) {
-            (Some(commands), _) => commands.kill().await.map(|()| KILL_LIMIT).map_err(worker_trouble)?,
-            (None, Some(workflow)) => {
-                workflow.kill();
-                KILL_LIMIT
-            }
-            (None, None) => {
-                self.trees.iter().for_each(ProcessTree::kill);
-                if options.is_self_contained() {
-                    KILL_LIMIT
-                } else {
-                    CAREFUL_QUIET
-                }
-            }
-        };
-        let killed = Instant::now();
-        while recorder.lock().is_held(request) && killed.elapsed() < limit {
-            sleep(POLL / 5).await;
-        }
-        // On a busy machine the events may lag.
-        let (_, holds) = options.client.json(Method::GET, "/_holds", None).await?;
-        self.run.survived_kill = holds["holds"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .any(|hold| hold["attempt"] == request);
-        if !self.run.survived_kill {
-            self.faults.note_failure(&mut self.run, request);
-        }
-        self.faults.release_all("answer").await?;
-        self.faults.disarm().await?;
-        let commands = match (&options.worker, options.workflow()) {
-            (Some(commands), _) => commands,
-            (None, Some(workflow)) => return self.restart(workflow).await,
-            (None, None) => return Ok(()),
-        };
-        if self.run.survived_kill {
-            let text = "The worker still waited for its response after the command of --worker-kill.";
-            return Err(worker_trouble(text.to_owned()));
-        }
-        worker
-            .start(commands, &options.worker_env, options.firewall.as_ref())
-            .map_err(worker_trouble)?;
-        if self.baseline.is_async && self.baseline.is_marked {
-            self.wait_for_worker().await?;
-        }
-        recorder.lock().touch(self.index);
-        Ok(())
-    }
-
-    /// Starts n8n again after it was killed.
-    async fn restart(&mut self, workflow: &Workflow) -> Result<(), Interruption> {
-        while let Some((index, end)) = self.running.next().await {
-            self.note_end(index, end).await?;
-        }
-        let begun = Instant::now();
-        let restarted = self.session.options.stop.run_until_cancelled(workflow.restart()).await;
-        self.deadline += begun.elapsed();
-        Ok(restarted.ok_or(Interruption::Error(DrillError::Stopped))??)
-    }
-
-    /// Waits until the restarted worker does the job of a new event. Listening is not enough: a server may do so long before it works.
-    async fn wait_for_worker(&mut self) -> Result<(), Interruption> {
-        let Session { options, recorder, .. } = self.session;
-        let (begun, limit) = (Instant::now(), RESTART_LIMIT.min(options.timeout));
-        let pace = Pace {
-            is_patient: false,
-            ..self.pace
-        };
-        recorder.lock().set_active(self.index, false);
-        let result = loop {
-            match execute(self.session, self.baseline, ScenarioName::BASELINE, pace).await {
-                Err(error) => break Err(Interruption::Error(error)),
-                Ok(Run {
-                    trouble: Some(trouble), ..
-                }) => break Err(Interruption::Trouble(trouble)),
-                Ok(run) if run.writes() > 0 && run.final_error().is_none() => break Ok(()),
-                Ok(_) if begun.elapsed() < limit => sleep(SHORT_QUIET).await,
-                Ok(_) => {
-                    let text = format!(
-                        "The worker did no job within {} s after it was killed.",
-                        limit.as_secs()
-                    );
-                    break Err(worker_trouble(text));
-                }
-            }
-        };
-        recorder.lock().set_active(self.index, true);
-        recorder.lock().touch(self.index);
-        self.deadline += begun.elapsed();
-        result
     }
 }

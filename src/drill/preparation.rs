@@ -1,10 +1,12 @@
 //! The runs without faults, and the reasons why a workflow cannot be drilled.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use http::Method;
 
-use super::baseline::Baseline;
+use super::assumption::Assumption;
+use super::baseline::{Baseline, BaselineCall};
 use super::doubt::{Doubt, disturbance};
 use super::error::DrillError;
 use super::executor::execute;
@@ -30,6 +32,7 @@ pub(super) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
     if provisional.calls.is_empty() {
         return Err(explained(DrillError::Workflow(no_call(options, &first).await?), &first));
     }
+    let assumptions = [&options.assumptions[..], &node_assumptions(options, &provisional)].concat();
     let mut retries = 0..2;
     let (mut baseline, doubt) = loop {
         let mut second = fault_free(session, &provisional, pace).await?;
@@ -41,7 +44,7 @@ pub(super) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
         let doubt = [&first, &second]
             .into_iter()
             .find_map(|run| disturbance(ScenarioName::BASELINE, run));
-        let baseline = Baseline::new(first, &second, &options.assumptions);
+        let baseline = Baseline::new(first, &second, &assumptions);
         let is_last = (baseline.unsteady.is_empty() && doubt.is_none()) || retries.next().is_none();
         // Only a record may be made once and for all, as a product is.
         let mut first_only = baseline.unsteady.iter().filter(|(_, in_first)| *in_first);
@@ -74,6 +77,29 @@ pub(super) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
             && options.workflow().is_none()
             && ends_early(session, &baseline, pace).await?);
     Ok((baseline, doubt.map(Doubt::Disturbed)))
+}
+
+/// Takes a call to a service without a mock for idempotent if n8n says that its node updates a record.
+fn node_assumptions(options: &DrillOptions, baseline: &Baseline) -> Vec<Assumption> {
+    let is_update = |call: &&BaselineCall| {
+        let known = options.insight().zip(call.request.arrived);
+        baseline.expected[call.main].effect.adds_up()
+            && !call.request.summary.modelled
+            && known.is_some_and(|(insight, time)| insight.only_updates_at(time))
+    };
+    let pattern = |call: &BaselineCall| {
+        let parts = call.request.summary.endpoint.split('/').enumerate();
+        let parts = parts.map(|(at, part)| {
+            if at > 0 && part.matches(|c: char| c.is_ascii_digit()).count() > 2 {
+                "*"
+            } else {
+                part
+            }
+        });
+        format!("idempotent={}", parts.collect::<Vec<_>>().join("/"))
+    };
+    let patterns: BTreeSet<_> = baseline.calls.iter().filter(is_update).map(pattern).collect();
+    patterns.iter().filter_map(|text| text.parse().ok()).collect()
 }
 
 /// Returns whether what the second run lacked comes back in a later one. If not, the workflow took its event for a known one.

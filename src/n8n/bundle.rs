@@ -27,7 +27,9 @@ pub(super) struct Member {
     pub(super) error_handler: Option<usize>,
     /// The nodes that write to a mock, themselves or through a sub-workflow.
     pub(super) writes: Vec<String>,
-    /// Those of them that the event should reach.
+    /// The requests that looked like writes and only read.
+    pub(super) queries: Vec<String>,
+    /// The writes that the event should reach.
     pub(super) aims: Vec<String>,
     /// The items of the nodes that are replaced.
     pub(super) pins: Pins,
@@ -163,6 +165,31 @@ impl Bundle {
         }
     }
 
+    /// Takes a node for a read once its sub-workflow has turned out to write nothing.
+    pub(super) fn drop_idle_calls(&mut self) {
+        let has_write = |callee: &Member| {
+            let mut triggers = callee
+                .flow
+                .nodes
+                .iter()
+                .filter(|node| short_kind(node) == "executeWorkflowTrigger");
+            triggers.any(|trigger| {
+                callee
+                    .writes
+                    .iter()
+                    .any(|write| callee.flow.leads(name(trigger), write))
+            })
+        };
+        let writing: Vec<bool> = self.members.iter().map(has_write).collect();
+        for Member {
+            calls, writes, aims, ..
+        } in &mut self.members
+        {
+            writes.retain(|write| calls.get(write).is_none_or(|callee| writing[*callee]));
+            aims.retain(|aim| writes.contains(aim));
+        }
+    }
+
     pub(super) fn trigger(&self) -> &Value {
         self.members[0].flow.node(&self.entries[0].node).unwrap_or(&Value::Null)
     }
@@ -278,6 +305,7 @@ impl Member {
             calls,
             error_handler,
             writes,
+            queries: Vec::new(),
             pins: Pins::new(),
             completed: Pins::new(),
             samples: Samples::default(),

@@ -20,6 +20,12 @@ pub(super) enum ChangeKind {
     Forced,
     /// Parameters that the author had emptied were filled.
     Filled(Vec<String>),
+    /// Its items get the files that they lack.
+    GivenFiles,
+    /// It loads its items as text, because it fails with what it should load.
+    LoadsItems(String),
+    /// It was replaced by OpenAI's model.
+    MockedModel(String),
     /// Its error is passed on, and ends nothing.
     GoesOn(String),
     /// It makes its call, and gives a sample item because it cannot read the mock's response.
@@ -78,6 +84,17 @@ impl fmt::Display for Change {
                 f.write_str("led away from the writes, or round in a circle, and was forced to go on")
             }
             ChangeKind::Filled(fields) => write!(f, "had nothing usable in {}, which was filled", fields.join(", ")),
+            ChangeKind::GivenFiles => f.write_str("was given sample files, because its items had none"),
+            ChangeKind::LoadsItems(error) => write!(
+                f,
+                "loads its items as text, because it failed: {}",
+                error.trim_end_matches('.')
+            ),
+            ChangeKind::MockedModel(why) => write!(
+                f,
+                "was replaced by OpenAI's mock, because {}",
+                why.trim_end_matches('.')
+            ),
             ChangeKind::GoesOn(error) => write!(
                 f,
                 "goes on after an error, because it always ends with one: {}",

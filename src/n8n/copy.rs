@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::bundle::{Bundle, Member};
+use super::change::{Change, ChangeKind};
 use super::control::Control;
 use super::event::compared;
 use super::execution::ADDED;
@@ -83,6 +84,23 @@ pub(super) fn copy(bundle: &Bundle, at: usize, variant: &Variant, target: &Targe
             target.control,
         );
     }
+    for change in member
+        .changes
+        .iter()
+        .filter(|change| change.kind == ChangeKind::GivenFiles)
+    {
+        let script = format!(
+            "return $input.all().map((input, item) => ({{json: input.json, binary: {{...{files}, ...input.binary}}, pairedItem: {{item}}}}));"
+        );
+        let added = format!("{ADDED}files for {}", change.node);
+        flow.add_before(
+            &change.node,
+            &added,
+            "n8n-nodes-base.code",
+            2.0,
+            &json!({"jsCode": script}),
+        );
+    }
     for node in &mut flow.nodes {
         link(node, member, at, target);
         if node["retryOnFail"] == true {
@@ -112,7 +130,15 @@ pub(super) fn copy(bundle: &Bundle, at: usize, variant: &Variant, target: &Targe
         .enumerate()
         .filter(|(_, entry)| entry.member == at)
     {
-        swap_trigger(&mut flow, &entry.node, &Target::path(target.key, number), &files);
+        // A webhook for several methods has an output for each.
+        let output = output_towards(&flow, &entry.node, &|node| member.is_aim(node))
+            .or_else(|| output_towards(&flow, &entry.node, &|_| true));
+        swap_trigger(
+            &mut flow,
+            (&entry.node, output.unwrap_or_default()),
+            &Target::path(target.key, number),
+            &files,
+        );
     }
     for idle in &member.idle {
         flow.add(idle, "n8n-nodes-base.noOp", 1.0, &json!({}));
@@ -126,6 +152,20 @@ pub(super) fn copy(bundle: &Bundle, at: usize, variant: &Variant, target: &Targe
         settings["errorWorkflow"] = json!(id);
     }
     body(flow, settings)
+}
+
+/// Lets each pause end at once, and each wait for a call that has a time limit reach that limit.
+pub(super) fn shorten_waits(flow: &mut Flow) -> Vec<Change> {
+    let is_timed = |node: &&mut Value| {
+        let is_open = matches!(node["parameters"]["resume"].as_str(), Some("webhook" | "form"))
+            && node["parameters"]["limitWaitTime"] != true;
+        short_kind(node) == "wait" && node["disabled"] != true && !is_open
+    };
+    let shorten = |node: &mut Value| {
+        node["parameters"] = json!({"amount": 0.01, "unit": "seconds"});
+        Change::new(name(node), ChangeKind::Shortened)
+    };
+    flow.nodes.iter_mut().filter(is_timed).map(shorten).collect()
 }
 
 /// Returns a workflow that only gives each Remove Duplicates of a member an earlier value.
@@ -208,7 +248,7 @@ fn link(node: &mut Value, member: &Member, at: usize, target: &Target<'_>) {
 }
 
 /// Puts a webhook before a trigger, and turns the trigger into a node that gives the webhook's items. It keeps its name for expressions.
-fn swap_trigger(flow: &mut Flow, trigger: &str, path: &str, files: &Value) {
+fn swap_trigger(flow: &mut Flow, (trigger, output): (&str, usize), path: &str, files: &Value) {
     let own = flow
         .node(trigger)
         .filter(|node| short_kind(node) == "webhook")
@@ -225,21 +265,7 @@ fn swap_trigger(flow: &mut Flow, trigger: &str, path: &str, files: &Value) {
     let script = format!(
         "return $input.first().json.body.items.map(json => ({{json, binary: {files}, pairedItem: {{item: 0}}}}));"
     );
-    // A webhook for several methods has an output for each.
-    let output = flow
-        .outputs(trigger)
-        .iter()
-        .enumerate()
-        .rev()
-        .max_by_key(|(_, next)| next.iter().map(|node| flow.from(node).len()).sum::<usize>())
-        .map(|(at, _)| at);
-    flow.replace(
-        trigger,
-        "n8n-nodes-base.code",
-        2.0,
-        json!({"jsCode": script}),
-        output.unwrap_or_default(),
-    );
+    flow.replace(trigger, "n8n-nodes-base.code", 2.0, json!({"jsCode": script}), output);
     let webhook = add_webhook(flow, trigger, path, response);
     flow.lead(&webhook, "main", &[trigger.to_owned()]);
 }

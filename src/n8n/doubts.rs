@@ -31,7 +31,12 @@ impl Insight {
             || self.changes().any(|(_, change)| {
                 matches!(
                     change.kind,
-                    ChangeKind::Filled(_) | ChangeKind::FixedValues(_) | ChangeKind::Forced | ChangeKind::GoesOn(_)
+                    ChangeKind::Filled(_)
+                        | ChangeKind::FixedValues(_)
+                        | ChangeKind::GivenFiles
+                        | ChangeKind::LoadsItems(_)
+                        | ChangeKind::Forced
+                        | ChangeKind::GoesOn(_)
                 )
             })
     }
@@ -70,7 +75,8 @@ impl Insight {
             let member = &self.bundle.members[*at];
             let node = member.flow.node(&change.node);
             let is_write = member.writes.contains(&change.node)
-                || node.is_some_and(|node| self.bundle.types.writes(node) || super::plan::calls_workflow(node));
+                || (!member.queries.contains(&change.node)
+                    && node.is_some_and(|node| self.bundle.types.writes(node) || super::plan::calls_workflow(node)));
             let is_unknown =
                 matches!(change.kind, ChangeKind::LeftOut(_)) && node.is_some_and(|node| service(node) == "noOp");
             let is_replaced = matches!(

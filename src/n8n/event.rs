@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::flow::{Flow, short_kind};
+use super::flow::Flow;
 use super::fork::{ABSENT, is_fork, output_towards, wanted, wanted_by_script};
+use super::lineage::{comes_from, paths_in};
 use super::payments::accepted;
 use super::reading::{Hint, Step, put, readings};
 use super::values::{usual, value, with_fresh_ids};
@@ -25,18 +26,20 @@ pub(super) fn compared(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> 
         };
         for wanted in wanted(node, output) {
             for reading in readings(&json!(wanted.text)) {
-                if comes_from(flow, fork, reading.node.as_deref(), name) {
-                    put(&mut item, &reading.path, wanted.value.clone());
+                for path in paths_in(flow, fork, &reading, name) {
+                    put(&mut item, &path, wanted.value.clone());
                 }
             }
         }
     }
     for (payer, node) in flow.by_name() {
         for (expression, value) in accepted(node) {
-            let mut read = readings(expression).into_iter();
-            let own = read.find(|reading| comes_from(flow, payer, reading.node.as_deref(), name));
-            own.into_iter()
-                .for_each(|reading| put(&mut item, &reading.path, value.clone()));
+            let read = readings(expression);
+            let own = read
+                .iter()
+                .flat_map(|reading| paths_in(flow, payer, reading, name))
+                .next();
+            own.into_iter().for_each(|path| put(&mut item, &path, value.clone()));
         }
     }
     for (script, node) in flow
@@ -100,86 +103,35 @@ pub(super) fn complete(flow: &Flow, name: &str, mut item: Value, sample: Value) 
             put(&mut item, &path, json!(elements));
         }
     }
-    let all = flow.by_name().into_iter();
-    let all = all.flat_map(|(reader, node)| {
-        readings(&node["parameters"])
-            .into_iter()
-            .map(move |reading| (reader, reading))
-    });
-    let mut all: Vec<_> = all
-        .filter(|(reader, reading)| comes_from(flow, reader, reading.node.as_deref(), name))
-        .collect();
-    // Where a mail is sent to must be an address, whatever its name is.
-    all.sort_by_key(|(_, reading)| reading.hint != Hint::Address);
-    for (_, reading) in all {
-        put(&mut item, &reading.path, value(&reading.path, reading.hint));
+    let mut all = read_of(flow, name);
+    // Where a mail is sent to must be an address, whatever its name is. A type that any reader asks for comes before a guess.
+    all.sort_by_key(|(_, hint)| (*hint != Hint::Address, *hint == Hint::None));
+    for (path, hint) in all {
+        put(&mut item, &path, value(&path, hint));
     }
     remove_absent(&mut item);
     item
+}
+
+/// Returns all that the workflow reads of a node's item.
+fn read_of(flow: &Flow, name: &str) -> Vec<(Vec<Step>, Hint)> {
+    let mut all = Vec::new();
+    for (reader, node) in flow.by_name() {
+        for reading in readings(&node["parameters"]) {
+            all.extend(
+                paths_in(flow, reader, &reading, name)
+                    .into_iter()
+                    .map(|path| (path, reading.hint)),
+            );
+        }
+    }
+    all
 }
 
 fn remove_absent(item: &mut Value) {
     if let Some(fields) = item.as_object_mut() {
         fields.retain(|_, value| value != ABSENT);
         fields.values_mut().for_each(remove_absent);
-    }
-}
-
-/// Returns whether what `reader` reads is the item of `name`, perhaps passed on by nodes that change nothing.
-fn comes_from(flow: &Flow, reader: &str, source: Option<&str>, name: &str) -> bool {
-    if let Some(source) = source {
-        return source == name || (passes(flow, source) && comes_from_before(flow, source, name, 0));
-    }
-    comes_from_before(flow, reader, name, 0)
-}
-
-fn comes_from_before(flow: &Flow, reader: &str, name: &str, depth: usize) -> bool {
-    let mut before = flow.before(reader);
-    // A script may pass on the items of any node.
-    let script = flow
-        .node(reader)
-        .and_then(|node| node["parameters"]["jsCode"].as_str())
-        .filter(|_| !before.is_empty());
-    let is_taken = |other: &&str| {
-        script.is_some_and(|script| {
-            ['\'', '"'].iter().any(|quote| {
-                ["all(", "itemMatching("]
-                    .iter()
-                    .any(|items| script.contains(&format!("$({quote}{other}{quote}).{items}")))
-            })
-        })
-    };
-    before.extend(flow.names().filter(is_taken));
-    // A tool reads what its agent got.
-    let before = if before.is_empty() {
-        flow.names()
-            .filter(|agent| flow.helpers(agent).contains(&reader))
-            .flat_map(|agent| flow.before(agent))
-            .collect()
-    } else {
-        before
-    };
-    depth < 20
-        && before
-            .into_iter()
-            .any(|source| source == name || (passes(flow, source) && comes_from_before(flow, source, name, depth + 1)))
-}
-
-/// Returns whether a node gives on its items as they are.
-pub(super) fn passes(flow: &Flow, name: &str) -> bool {
-    let Some(node) = flow.node(name) else { return false };
-    let parameters = &node["parameters"];
-    match short_kind(node) {
-        "if" | "switch" | "filter" | "merge" | "wait" | "noOp" | "limit" | "splitInBatches" | "sort"
-        | "removeDuplicates" | "respondToWebhook" | "textClassifier" | "executionData" => true,
-        "dataTable" => matches!(parameters["operation"].as_str(), Some("rowExists" | "rowNotExists")),
-        // A script that filters its items, or notes what it has seen.
-        "code" => parameters["jsCode"].as_str().is_some_and(|code| {
-            let code = code.replace(char::is_whitespace, "");
-            code.contains("...") || !(code.contains("json:{") || (code.contains("return{") && !code.contains("json:")))
-        }),
-        "set" => parameters["includeOtherFields"] == true || parameters["keepOnlySet"] == false,
-        _ => node["disabled"] == true,
     }
 }
 
@@ -245,6 +197,32 @@ mod tests {
         });
         let lines = json!([{"id": "{run}1", "gift": true}, {"id": "{run}2", "gift": true}]);
         assert_eq!(item(&Flow::new("", &file), "Shop", &|_| true)["body"]["lines"], lines);
+    }
+
+    #[test]
+    fn a_field_is_followed_through_the_set_nodes_that_copy_it() {
+        let copy = json!({"assignments": {"assignments": [
+            {"name": "kind", "value": "={{ $json.event.type }}"}, {"name": "who", "value": "={{ $json.buyer }}"},
+            {"name": "extra", "type": "object", "value": "={{ $json.extra }}"},
+        ]}});
+        let wants = json!({"conditions": {"conditions": [
+            {"leftValue": "={{ $json.kind }}", "rightValue": "paid", "operator": {"type": "string", "operation": "equals"}},
+        ]}});
+        let nodes = [
+            ("Shop", "webhook", json!({})),
+            (
+                "Body",
+                "set",
+                json!({"mode": "raw", "jsonOutput": "={{ $('Shop').first().json.body }}"}),
+            ),
+            ("Copy", "set", copy),
+            ("Paid?", "if", wants),
+            ("Mail", "gmail", json!({"sendTo": "={{ $json.who.contact }}"})),
+        ];
+        let (flow, _) = crate::n8n::mending::tests::flow(&nodes, "Shop>Body Body>Copy Copy>Paid? Paid?>Mail");
+        let body =
+            json!({"event": {"type": "paid"}, "buyer": {"contact": "ann.{run}@example.com"}, "extra": {"id": "{run}"}});
+        assert_eq!(item(&flow, "Shop", &|name| name == "Mail")["body"], body);
     }
 
     #[test]

@@ -29,6 +29,8 @@ pub(super) struct Execution {
     pub(super) productive: BTreeSet<String>,
     /// The nodes during whose runs a mock counted a write.
     pub(super) writers: BTreeSet<String>,
+    /// The nodes during whose runs a mock got a call that it did not understand.
+    pub(super) unmodelled: BTreeSet<String>,
     /// The items of the added nodes, by the rest of their names.
     pub(super) added: BTreeMap<String, Vec<Value>>,
     pub(super) status: String,
@@ -143,6 +145,15 @@ impl Execution {
                 error.as_str().map_or_else(|| message(flat, error), str::to_owned),
             );
         }
+    }
+
+    /// Returns the nodes that ran at any of these times.
+    pub(super) fn nodes_at(&self, times: &[OffsetDateTime]) -> BTreeSet<String> {
+        let runs = self
+            .runs
+            .iter()
+            .filter(|run| times.iter().any(|time| (run.from..=run.to).contains(time)));
+        runs.map(|run| run.node.clone()).collect()
     }
 
     pub(super) fn ran(&self, node: &str) -> bool {

@@ -214,6 +214,21 @@ impl Flow {
         self.nodes.push(added);
     }
 
+    /// Adds a node that takes the items of another, and leads to that one.
+    pub(super) fn add_before(&mut self, name: &str, added: &str, kind: &str, version: f64, parameters: &Value) {
+        let ends = self
+            .ends_mut()
+            .flatten()
+            .filter(|end| end["node"] == name && end["type"] == "main");
+        ends.for_each(|end| end["node"] = json!(added));
+        self.add(added, kind, version, parameters);
+        let position = self.node(name).map(|node| node["position"].clone());
+        self.node_mut(added)
+            .into_iter()
+            .for_each(|node| node["position"] = position.clone().unwrap_or_default());
+        self.lead(added, "main", &[name.to_owned()]);
+    }
+
     /// Iterates over the connections of each output.
     fn ends_mut(&mut self) -> impl Iterator<Item = &mut Vec<Value>> {
         let kinds = self

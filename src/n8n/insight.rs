@@ -9,7 +9,7 @@ use time::OffsetDateTime;
 use super::bundle::Bundle;
 use super::copy::{RETRY_PAUSE, SHORT_TIMEOUT, Variant};
 use super::execution::Execution;
-use super::flow::{name, service};
+use super::flow::{continues, kind, name, service};
 use super::plan::Origin;
 use super::store::{is_unseen, keeps_history, uses_server};
 use super::workflow::NodeRole;
@@ -182,6 +182,44 @@ impl Insight {
     /// Returns whether it may hold a claim that expires while a call waits.
     pub(crate) fn uses_server(&self) -> bool {
         self.bundle.nodes().any(uses_server)
+    }
+
+    /// Returns whether what the workflow does may depend on the time between two events: a key may have the time in it, or a claim may expire.
+    pub(crate) fn may_read_clock(&self) -> bool {
+        let reads_clock = |node: &Value| {
+            let parameters = node["parameters"].to_string();
+            ["$now", "$today", "Date", "time", "Time", "NOW(", "now("]
+                .iter()
+                .any(|word| parameters.contains(word))
+        };
+        self.uses_server() || self.bundle.nodes().any(reads_clock)
+    }
+
+    /// Returns whether one error status of the call of this time may lead elsewhere than another. Retry On Fail takes all alike, and a
+    /// model's SDK does not.
+    pub(crate) fn may_read_status(&self, time: OffsetDateTime) -> bool {
+        let sees_error = |node: &Node<'_>| {
+            let member = &self.bundle.members[node.member];
+            continues(node.json)
+                || member.error_handler.is_some()
+                || node.json["parameters"].to_string().contains("neverError")
+                || kind(node.json).contains("langchain")
+                || service(node.json) == "code"
+        };
+        let nodes = self.all_at(time);
+        nodes.is_empty() || nodes.iter().any(sees_error)
+    }
+
+    /// Returns whether the call of this time is that of a built-in node which only sets the fields of an existing record.
+    pub(crate) fn only_updates_at(&self, time: OffsetDateTime) -> bool {
+        let updates = |node: &Node<'_>| {
+            matches!(
+                self.bundle.types.text(node.json, "operation").as_str(),
+                "update" | "upsert"
+            )
+        };
+        let nodes = self.nodes_at(time);
+        !nodes.is_empty() && nodes.iter().all(updates)
     }
 
     /// Returns whether two aligned executions race inside one node, where one of them wins now and then.

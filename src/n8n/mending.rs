@@ -5,11 +5,17 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::change::{Change, ChangeKind};
-use super::flow::{Flow, kind, short_kind};
+use super::flow::{Flow, kind, service, short_kind};
 use super::node_type::{NodeTypes, Property};
 use super::reading::{Hint, Step, is_address};
 use super::store::Guards;
 use super::values::value;
+
+/// OpenAI's nodes, by the connection with which they serve an agent or a store.
+pub(super) const MOCKED_MODELS: [(&str, &str, f64); 2] = [
+    ("ai_languageModel", "@n8n/n8n-nodes-langchain.lmChatOpenAi", 1.0),
+    ("ai_embedding", "@n8n/n8n-nodes-langchain.embeddingsOpenAi", 1.0),
+];
 
 /// Items that stand in for the output of nodes, by node.
 pub(super) type Pins = BTreeMap<String, Value>;
@@ -35,20 +41,6 @@ pub(super) fn call_tools(flow: &mut Flow) -> Vec<Change> {
         .iter()
         .map(|name| Change::new(name, ChangeKind::CallsTools))
         .collect()
-}
-
-/// Lets each pause end at once, and each wait for a call that has a time limit reach that limit.
-pub(super) fn shorten_waits(flow: &mut Flow) -> Vec<Change> {
-    let is_timed = |node: &&mut Value| {
-        let is_open = matches!(node["parameters"]["resume"].as_str(), Some("webhook" | "form"))
-            && node["parameters"]["limitWaitTime"] != true;
-        short_kind(node) == "wait" && node["disabled"] != true && !is_open
-    };
-    let shorten = |node: &mut Value| {
-        node["parameters"] = json!({"amount": 0.01, "unit": "seconds"});
-        Change::new(super::flow::name(node), ChangeKind::Shortened)
-    };
-    flow.nodes.iter_mut().filter(is_timed).map(shorten).collect()
 }
 
 /// Mends what can be seen in the file.
@@ -111,6 +103,11 @@ pub(super) fn before_a_run(flow: &mut Flow, types: &NodeTypes, version: &str) ->
                     (node["typeVersion"], node["parameters"]["promptType"]) = (json!(1.6), json!("define"));
                 }
                 change(ChangeKind::UsesTools);
+            }
+            "lmChatOllama" | "lmOllama" | "embeddingsOllama" => {
+                let (_, model, version) = MOCKED_MODELS[usize::from(short_kind(node).starts_with("embeddings"))];
+                change(ChangeKind::MockedModel("it runs on its owner's machine".to_owned()));
+                flow.replace(&name, model, version, json!({}), 0);
             }
             "memoryPostgresChat" | "memoryRedisChat" | "memoryMongoDbChat" => {
                 node["type"] = json!("@n8n/n8n-nodes-langchain.memoryBufferWindow");
@@ -179,7 +176,7 @@ fn fill(node: &mut Value, types: &NodeTypes) -> Vec<String> {
         let is_open = |text: &str| text.starts_with('<') && text.ends_with('>') && !text.contains("</");
         if let Some(text) = set["value"].as_str().filter(|text| is_open(text)) {
             let name = set["name"].as_str().unwrap_or_default().to_owned();
-            set["value"] = made(&format!("{name} {text}"));
+            set["value"] = sample_text(&format!("{name} {text}"));
             filled.push(name);
         }
     }
@@ -189,7 +186,7 @@ fn fill(node: &mut Value, types: &NodeTypes) -> Vec<String> {
             .properties(node)
             .into_iter()
             .filter(|property| !filled.contains(&property.name));
-        let next = { open }.find_map(|property| Some((property.name.clone(), filling(node, property)?)));
+        let next = { open }.find_map(|property| Some((property.name.clone(), usable_value(node, property)?)));
         let Some((name, value)) = next else { return filled };
         node["parameters"][&name] = value;
         filled.push(name);
@@ -197,14 +194,14 @@ fn fill(node: &mut Value, types: &NodeTypes) -> Vec<String> {
 }
 
 /// Makes a text for a field of this name.
-fn made(name: &str) -> Value {
+fn sample_text(name: &str) -> Value {
     let made = value(&[Step::Field(name.to_owned())], Hint::Text);
     json!(made.as_str().unwrap_or_default().replace("{run}", "17"))
 }
 
 /// Makes an id of the form that a service has.
-fn id(node: &Value, parameter: &str) -> &'static str {
-    match short_kind(node).trim_end_matches("Tool") {
+fn sample_id(kind: &str, parameter: &str) -> &'static str {
+    match kind {
         _ if parameter.eq_ignore_ascii_case("calendar") => "ann@example.com",
         "slack" => "C0123456789",
         "notion" => "0123456789abcdef0123456789abcdef",
@@ -221,11 +218,11 @@ pub(super) fn replace_ids(node: &mut Value, types: &NodeTypes) -> Vec<String> {
     let names: Vec<String> = locators.map(|property| property.name.clone()).collect();
     let is_refused = |name: &String| {
         let value = node["parameters"][name]["value"].as_str();
-        value.is_some_and(|value| !value.starts_with('=') && value != id(node, name))
+        value.is_some_and(|value| !value.starts_with('=') && value != sample_id(service(node), name))
     };
     let refused: Vec<String> = names.into_iter().filter(is_refused).collect();
     for name in &refused {
-        node["parameters"][name] = json!({"__rl": true, "mode": "id", "value": id(node, name)});
+        node["parameters"][name] = json!({"__rl": true, "mode": "id", "value": sample_id(service(node), name)});
     }
     refused
 }
@@ -240,7 +237,7 @@ fn with_usable_host(url: &str) -> Option<String> {
 }
 
 /// Puts sample values in the place of all expressions, for a write that cannot evaluate them. Returns whether there were any.
-pub(super) fn fix_values(value: &mut Value, name: &str) -> bool {
+pub(super) fn fix_values(value: &mut Value, kind: &str, name: &str) -> bool {
     match value {
         Value::String(text) if text.starts_with('=') && text.contains("{{") => {
             let is_json = name.to_ascii_lowercase().contains("json");
@@ -249,21 +246,31 @@ pub(super) fn fix_values(value: &mut Value, name: &str) -> bool {
             } else if is_address(name) {
                 json!("ann@example.com")
             } else {
-                made(name)
+                sample_text(name)
             };
             true
+        }
+        Value::Object(fields) if fields.contains_key("__rl") => {
+            let is_computed = fields
+                .get("value")
+                .and_then(Value::as_str)
+                .is_some_and(|text| text.contains("{{"));
+            if is_computed {
+                *value = json!({"__rl": true, "mode": "id", "value": sample_id(kind, name)});
+            }
+            is_computed
         }
         Value::Object(fields) => {
             let label = fields.get("name").and_then(Value::as_str).unwrap_or(name).to_owned();
             let changed = fields
                 .iter_mut()
-                .map(|(own, value)| fix_values(value, if own == "value" { &label } else { own }));
+                .map(|(own, value)| fix_values(value, kind, if own == "value" { &label } else { own }));
             changed.filter(|changed| *changed).count() > 0
         }
         Value::Array(items) => {
             items
                 .iter_mut()
-                .map(|item| fix_values(item, name))
+                .map(|item| fix_values(item, kind, name))
                 .filter(|changed| *changed)
                 .count()
                 > 0
@@ -273,7 +280,7 @@ pub(super) fn fix_values(value: &mut Value, name: &str) -> bool {
 }
 
 /// Returns a value for a parameter that has none that can be used.
-fn filling(node: &Value, property: &Property) -> Option<Value> {
+fn usable_value(node: &Value, property: &Property) -> Option<Value> {
     let name = &property.name;
     let own = &node["parameters"][name];
     let given = if own.is_null() { &property.default } else { own };
@@ -290,6 +297,9 @@ fn filling(node: &Value, property: &Property) -> Option<Value> {
     let is_url = lower == "url";
     if let Some(url) = with_usable_host(text).filter(|_| is_url) {
         return Some(json!(url));
+    }
+    if name == "webhookUri" && (is_empty || literal.is_some_and(|text| !text.contains("://") || text.contains('<'))) {
+        return Some(json!("https://discord.com/api/webhooks/17/token"));
     }
     let is_placeholder = match literal {
         // `{{ your chat id }}`
@@ -309,7 +319,7 @@ fn filling(node: &Value, property: &Property) -> Option<Value> {
         let address = json!("ann@example.com");
         return Some(if is_list { json!([address]) } else { address });
     }
-    let id = id(node, name);
+    let id = sample_id(service(node), name);
     match property.kind.as_str() {
         "resourceLocator" => Some(json!({"__rl": true, "mode": "id", "value": id})),
         "options" => Some(match &property.options[0]["value"] {
@@ -318,7 +328,7 @@ fn filling(node: &Value, property: &Property) -> Option<Value> {
         }),
         "multiOptions" => Some(json!([property.options[0]["value"].as_str().unwrap_or(id)])),
         "string" if lower.ends_with("id") => Some(json!(id)),
-        "string" => Some(made(name)),
+        "string" => Some(sample_text(name)),
         "number" => Some(json!(1)),
         "json" => Some(json!("{}")),
         _ => None,

@@ -3,10 +3,11 @@
 //! [`install`](find) finds or installs n8n, [`N8n`] is one that runs, and [`Workflow`] is one trigger that is ready for a drill.
 //!
 //! - The files: `file`, `files`, `source` and `flow`.
-//! - What a file says: `node_type`, `reading` (the fields that expressions read), `fork`, `payments`, `values` and `event` (sample items),
+//! - What a file says: `node_type`, `reading` (the fields that expressions read), `lineage` (whose they are), `fork`, `payments`, `values` and `event` (sample items),
 //!   `store` (guards), `plan` (triggers) and `sweepers`.
 //! - What runs: `bundle` (the workflows of one drill), `credentials`, `seeds`, `copy` (their JSON) and `stage` (the state before a run).
-//! - Reaching the writes: `rehearsal`, with `mending` before a run and `obstacles` after one. Each [`Change`] is reported.
+//! - Reaching the writes: `rehearsal`, with `mending` before a run, and `obstacles`, `dead_ends` and `replacing` after one.
+//!   Each [`Change`] is reported.
 //! - n8n itself: `install`, `process`, `api`, `control`, `watch` (the executions of a run) and `execution`.
 //! - For the report: `insight`, `doubts` and `advice`.
 
@@ -17,6 +18,7 @@ mod change;
 mod control;
 mod copy;
 mod credentials;
+mod dead_ends;
 mod doubts;
 mod event;
 mod execution;
@@ -26,6 +28,7 @@ mod flow;
 mod fork;
 mod insight;
 mod install;
+mod lineage;
 mod mending;
 mod node_type;
 mod obstacles;
@@ -34,6 +37,7 @@ mod plan;
 mod process;
 mod reading;
 mod rehearsal;
+mod replacing;
 mod seeds;
 mod source;
 mod stage;

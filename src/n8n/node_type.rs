@@ -13,7 +13,8 @@ use super::flow::{kind, short_kind};
 const MAX_DEPTH: u8 = 5;
 
 /// Parts of the URLs at which the scripted model responds.
-const MODEL_URLS: [&str; 9] = [
+const MODEL_URLS: [&str; 10] = [
+    "api.openai.com/v1/threads",
     "api.openai.com/v1/engines/",
     "/chat/completions",
     "api.anthropic.com/v1/messages",
@@ -24,6 +25,14 @@ const MODEL_URLS: [&str; 9] = [
     "api.openai.com/v1/images/",
     "api.openai.com/v1/audio/",
 ];
+
+/// Returns whether a node only asks a model.
+pub(super) fn asks_model(node: &Value) -> bool {
+    let url = node["parameters"]["url"].as_str().unwrap_or_default();
+    let is_assistant = short_kind(node) == "openAiAssistant"
+        || (short_kind(node) == "openAi" && node["parameters"]["resource"] == "assistant");
+    is_assistant || MODEL_URLS.iter().any(|part| url.contains(part))
+}
 
 /// All kinds of nodes and credentials that an n8n has. A node's description is parsed only when a workflow uses it.
 #[derive(Debug, Default)]
@@ -211,13 +220,14 @@ impl NodeTypes {
         match name {
             "httpRequest" | "httpRequestTool" => {
                 let method = ["method", "requestMethod"].map(|name| kind.value(node, name, 0));
-                let url = node["parameters"]["url"].as_str().unwrap_or_default();
-                !MODEL_URLS.iter().any(|part| url.contains(part))
+                !asks_model(node)
                     && !method
                         .iter()
                         .any(|method| matches!(method.as_str(), Some("GET" | "HEAD" | "OPTIONS")))
             }
-            "respondToWebhook" | "form" | "wait" | "crypto" | "jwt" | "n8n" | "rssFeedRead" => false,
+            "respondToWebhook" | "form" | "wait" | "crypto" | "jwt" | "n8n" | "rssFeedRead" | "openAi" => false,
+            // Its first version has the URL of a webhook in place of a credential.
+            "discord" => !self.reads(node),
             _ => !kind.credentials.is_empty() && !self.reads(node),
         }
     }

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::change::Change;
+use super::copy::shorten_waits;
 use super::credentials::needs_server;
 use super::files::GivenWorkflow;
 use super::flow::{Flow, name, short_kind, text};
-use super::mending::{before_a_run, call_tools, shorten_waits};
+use super::mending::{MOCKED_MODELS, before_a_run, call_tools};
 use super::node_type::{Catalog, NodeTypes};
 use crate::terminal::printable;
 
@@ -83,6 +84,7 @@ impl Library {
         for ((flow, changes), _) in flows.iter_mut().zip(&given).filter(|(_, given)| given.source.mends) {
             changes.extend(before_a_run(flow, &types, version));
         }
+        let models = MOCKED_MODELS.map(|(_, kind, _)| serde_json::json!({"type": kind}));
         let names = catalog.credentials.iter().map(name);
         Self {
             servers: names
@@ -90,7 +92,7 @@ impl Library {
                 .map(str::to_owned)
                 .collect(),
             // The changes have brought nodes of further kinds.
-            types: NodeTypes::of(flows.iter().flat_map(|(flow, _)| &flow.nodes), catalog).into(),
+            types: NodeTypes::of(flows.iter().flat_map(|(flow, _)| &flow.nodes).chain(&models), catalog).into(),
             given,
             flows,
             sweep_event: None,

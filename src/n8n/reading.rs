@@ -27,6 +27,7 @@ pub(super) enum Hint {
     Texts,
     /// A list of objects.
     Objects,
+    Object,
     Text,
     Number,
     Flag,
@@ -66,6 +67,7 @@ pub(super) fn readings(parameters: &Value) -> Vec<Reading> {
                         Some("boolean") => Hint::Flag,
                         Some("number") => Hint::Number,
                         Some("array") => Hint::Objects,
+                        Some("object") => Hint::Object,
                         _ => Hint::None,
                     };
                 }

@@ -8,7 +8,6 @@ use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::N8nError;
 use super::bundle::Bundle;
 use super::copy::Variant;
 use super::execution::Execution;
@@ -20,6 +19,7 @@ use super::source::WorkflowSource;
 use super::stage::{Stage, StageError};
 use super::store::access;
 use super::watch::Watch;
+use super::{N8nError, credentials};
 use crate::client::SuiteClient;
 
 /// How often a workflow is seeded or mended and run again before the drill begins.
@@ -115,6 +115,10 @@ impl Rehearsal<'_> {
     async fn run(&mut self) -> Result<Seen, N8nError> {
         let digits = self.suite.json(Method::POST, "/_drills/runs", None).await?.1["run"].to_string();
         self.stage.clear().await?;
+        // The last change may have brought a node of another kind.
+        for member in &mut self.bundle.members {
+            credentials::assign(self.n8n, &mut member.flow, &self.bundle.types, &self.source.credentials).await?;
+        }
         let copies = match self.stage.set(self.bundle, &Variant::Observed, &digits).await {
             Ok(copies) => copies,
             Err(StageError::Rejected(member, why)) => {
@@ -145,7 +149,7 @@ impl Rehearsal<'_> {
             watch.settle(limit).await?;
         }
         let mut sweeps = watch.executions().await.split_off(own.len());
-        let writes = self.writes_since(&newest["next"]).await?;
+        let (writes, unmodelled) = self.calls_since(&newest["next"]).await?;
         let ticks = self.bundle.origin == Origin::Clock
             && !writes.is_empty()
             && own.iter().all(|execution| execution.status == "success");
@@ -156,13 +160,10 @@ impl Rehearsal<'_> {
         };
         watch.close().await?;
         for execution in own.iter_mut().chain(&mut sweeps) {
-            let runs = execution
-                .runs
-                .iter()
-                .filter(|run| writes.iter().any(|time| (run.from..=run.to).contains(time)));
-            execution.writers = runs.map(|run| run.node.clone()).collect();
+            (execution.writers, execution.unmodelled) = (execution.nodes_at(&writes), execution.nodes_at(&unmodelled));
             self.bundle.members[execution.member].drop_reads(execution);
         }
+        self.bundle.drop_idle_calls();
         let is_aim = |execution: &Execution, node: &str| {
             let member = &self.bundle.members[execution.member];
             member.is_aim(node) && !member.calls.contains_key(node)
@@ -185,18 +186,23 @@ impl Rehearsal<'_> {
         })
     }
 
-    /// Returns when the calls arrived that changed something. Asking a model does not.
-    async fn writes_since(&self, revision: &Value) -> Result<Vec<OffsetDateTime>, N8nError> {
+    /// Returns when the calls arrived that changed something, which asking a model does not, and when those that were not understood.
+    async fn calls_since(&self, revision: &Value) -> Result<(Vec<OffsetDateTime>, Vec<OffsetDateTime>), N8nError> {
         let path = format!(
             "/_events?since={}&limit=1000&summary=true&body_bytes=0",
             revision.as_u64().unwrap_or_default()
         );
         let (_, page) = self.suite.json(Method::GET, &path, None).await?;
-        let writes = list(&page["events"])
-            .filter(|event| list(&event["summary"]["changes"]).any(|change| change["category"] != "cost"));
-        Ok(writes
-            .filter_map(|event| OffsetDateTime::parse(event["arrived"].as_str()?, &Rfc3339).ok())
-            .collect())
+        let times = |is_wanted: fn(&Value) -> bool| {
+            let events = list(&page["events"]).filter(|event| is_wanted(event));
+            events
+                .filter_map(|event| OffsetDateTime::parse(event["arrived"].as_str()?, &Rfc3339).ok())
+                .collect()
+        };
+        Ok((
+            times(|event| list(&event["summary"]["changes"]).any(|change| change["category"] != "cost")),
+            times(|event| list(&event["unmodelled"]).next().is_some()),
+        ))
     }
 
     /// Learns what the nodes looked for. Returns whether the next run finds more.
@@ -260,6 +266,7 @@ impl Rehearsal<'_> {
 
     /// Changes one node. Returns whether there was one that may help.
     fn mend(&mut self, seen: &Seen) -> bool {
+        let runs_again = self.bundle.runs_again();
         let Bundle { members, types, .. } = &mut *self.bundle;
         let is_handler = |execution: &&Execution| execution.ran_error_trigger(&members[execution.member].flow);
         // A sub-workflow's failure is the cause of its caller's.
@@ -284,7 +291,9 @@ impl Rehearsal<'_> {
         failures.chain(dead_ends).any(|(execution, is_failure)| {
             let member = &mut members[execution.member];
             let change = if is_failure {
-                member.after_failure(types, execution)
+                member
+                    .after_unmodelled(types, execution, runs_again)
+                    .or_else(|| member.after_failure(types, execution))
             } else {
                 member.towards_writes(types, execution)
             };

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::flow::{Flow, continues, kind, list, name, service, short_kind, text};
 use super::fork::is_fork;
+use super::lineage::passes;
 use super::node_type::NodeTypes;
 use super::reading::readings;
 
@@ -130,6 +131,33 @@ pub(super) fn access(types: &NodeTypes, node: &Value) -> Access {
     }
 }
 
+/// Returns the word by which a node's service is known in the kinds of nodes and in hosts, unless it may call any.
+fn vendor(node: &Value) -> Option<String> {
+    let name = match service(node) {
+        "httpRequest" | "toolHttpRequest" => {
+            let url = text(&node["parameters"]["url"]);
+            let host = url
+                .split_once("://")?
+                .1
+                .split(['/', '?', ':'])
+                .next()
+                .filter(|host| !host.contains("{{"))?;
+            host.rsplit('.').nth(1).filter(|name| name.len() > 3)?.to_owned()
+        }
+        "executeWorkflow" | "toolWorkflow" | "code" | "graphql" => return None,
+        _ if !kind(node).contains("n8n-nodes-base.") && !kind(node).starts_with("@n8n/") => return None,
+        other => other.trim_start_matches("vectorStore").replace("gmail", "google"),
+    };
+    let name = name.to_lowercase();
+    Some(
+        ["google", "microsoft", "hubapi", "atlassian"]
+            .into_iter()
+            .zip(["google", "microsoft", "hubspot", "jira"])
+            .find(|(host, _)| name.starts_with(host))
+            .map_or(name, |(_, vendor)| vendor.to_owned()),
+    )
+}
+
 fn query_access(query: &str) -> Access {
     let words: Vec<&str> = query
         .split(|c: char| c.is_whitespace() || "(),;=".contains(c))
@@ -211,9 +239,12 @@ impl<'g> Guards<'g> {
                 })
             };
             let named: Vec<_> = self.flow.names().filter(is_named).collect();
-            let reads_input = reader != node
+            let makes_items =
+                self.flow.node(reader).is_some_and(|node| short_kind(node) == "set") && !passes(self.flow, reader);
+            let reads_input = (reader != node && !makes_items)
                 || named.is_empty()
                 || all.contains("$input")
+                || all.contains("$json")
                 || readings(parameters).iter().any(|one| one.node.is_none());
             let before = self.flow.before(reader).into_iter().filter(|_| reads_input);
             for source in named.into_iter().chain(before).filter(|source| seen.insert(source)) {
@@ -240,12 +271,29 @@ impl<'g> Guards<'g> {
         { forks }.find(|fork| self.sources(fork).contains(node))
     }
 
+    /// Returns whether the workflow may write to the service that a node reads. If it does not, a second run finds there what the first did.
+    fn may_be_written(self, reader: &str) -> bool {
+        let Some(own) = self.flow.node(reader).filter(|node| !is_unseen(node)).and_then(vendor) else {
+            return true;
+        };
+        let may_write = |node: &&Value| {
+            let is_opaque = matches!(short_kind(node), "executeWorkflow" | "toolWorkflow")
+                || node["parameters"].to_string().contains("helpers.");
+            is_opaque || !self.types.knows(node) || access(self.types, node).writes
+        };
+        let mut writers = list(&self.flow.original["nodes"])
+            .filter(|node| short_kind(node) != "stickyNote")
+            .filter(may_write);
+        writers.any(|node| vendor(node).is_none_or(|other| other.contains(&own) || own.contains(&other)))
+    }
+
     /// Returns whether the real node might have stopped a second run that its replacement lets pass.
     pub(super) fn may_guard(self, replaced: &'g str) -> bool {
         let Some(node) = self.flow.node(replaced) else {
             return false;
         };
-        let is_lookup = |source: &'g str| self.access(source).reads && !self.follows_up(source);
+        let is_lookup =
+            |source: &'g str| self.access(source).reads && !self.follows_up(source) && self.may_be_written(source);
         let is_call = |source: &str| {
             self.flow
                 .node(source)

@@ -105,7 +105,13 @@ pub(super) fn usual(node: &Value) -> Value {
         }
         "googleDriveTrigger" => json!({"id": "{run}", "name": "Order {run}.txt", "mimeType": "text/plain"}),
         "googleSheetsTrigger" => json!({"row_number": 2}),
-        "notionTrigger" => json!({"id": "00000000-0000-4000-8000-000{run}"}),
+        "notionTrigger" => {
+            json!({"id": "00000000-0000-4000-8000-000{run}", "url": "https://www.notion.so/Order-00000000000040008000000{run}"})
+        }
+        "rssFeedRead" | "rssFeedReadTrigger" => json!({
+            "title": "News {run}", "link": "https://news.example.com/{run}", "guid": "news:{run}", "pubDate": now(), "isoDate": now(),
+            "content": "Text {run}", "contentSnippet": "Text {run}"
+        }),
         "airtableTrigger" => json!({"id": "rec00000{run}", "fields": {}}),
         "googleCalendarTrigger" | "microsoftOutlookTrigger" => json!({"id": "{run}"}),
         "slackTrigger" => {
@@ -127,6 +133,7 @@ pub(super) fn value(path: &[Step], hint: Hint) -> Value {
     match hint {
         Hint::Texts => return json!(["Text {run}"]),
         Hint::Objects => return json!([{"id": "{run}", "name": "Ann", "text": "Text {run}"}]),
+        Hint::Object => return json!({"id": "{run}"}),
         Hint::Number if !is_id(path) => {
             return Some(value(path, Hint::None))
                 .filter(Value::is_number)

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
+use super::N8nError;
 use super::bundle::Bundle;
 use super::change::Change;
 use super::copy::Variant;
@@ -17,7 +18,6 @@ use super::source::WorkflowSource;
 use super::stage::Stage;
 use super::values::RUN_NUMBER;
 use super::watch::{Delivered, Watch};
-use super::{N8nError, credentials};
 use crate::client::SuiteClient;
 
 /// Why a workflow needs no drill although it sends POST requests.
@@ -95,9 +95,6 @@ impl Workflow {
         let failed = |why: String| N8nError::File(format!("{}: {why}", source.name));
         n8n.revive().await?;
         let mut bundle = Bundle::new(library, case).map_err(failed)?;
-        for member in &mut bundle.members {
-            credentials::assign(&n8n, &mut member.flow, &library.types, &source.credentials).await?;
-        }
         let mut stage = Stage::new(Arc::clone(&n8n), suite.clone(), source);
         let mut rehearsal = Rehearsal {
             n8n: &n8n,
