@@ -1,7 +1,9 @@
-//! `ackdrop drill`: find out where a workflow does something twice.
+//! `ackdrop drill` finds out where a workflow does something twice, and `ackdrop fix` repairs that in an n8n workflow file.
 
 mod arguments;
 mod file;
+mod fix;
+mod fix_arguments;
 mod output;
 mod progress;
 mod server;
@@ -16,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 pub(super) use self::arguments::Drill;
 use self::arguments::Target;
+pub(super) use self::fix_arguments::Fix;
 use self::progress::ProgressDisplay;
 use self::server::{ProcessSetup, UsedServer};
 use super::serve::Signals;
@@ -30,6 +33,9 @@ const DEMO_HOLD_LIMIT: Duration = Duration::from_secs(1);
 
 impl Drill {
     pub(super) async fn run(self, console: &mut Console<'_>) -> Result<CommandOutcome, CommandError> {
+        if let Some(fix) = &self.fix {
+            return fix.run(&self, console).await;
+        }
         let target = self.drilled()?;
         for ignored in self.ignored(target) {
             console.say(&format!("ackdrop: {ignored}"));

@@ -42,7 +42,7 @@ pub use self::output::Output;
 #[command(name = "ackdrop", version, args_conflicts_with_subcommands = true, after_help = EXAMPLES)]
 pub struct Cli {
     #[command(subcommand)]
-    command: Option<Command>,
+    command: Option<GivenCommand>,
     #[command(flatten)]
     flags: Flags,
 }
@@ -64,6 +64,16 @@ Examples:
   ackdrop reset                                              begin again at zero
 
 Exit codes: 0 success; 1 the server rejected the call, or a check failed; 2 wrong usage, or the server cannot be reached.";
+
+/// A command as it is typed. Programs match on [`Command`], so that gets no further variant.
+#[derive(Debug, Subcommand)]
+enum GivenCommand {
+    #[command(flatten)]
+    Public(Command),
+    /// Repair an n8n workflow file so that nothing happens twice, and prove the repair
+    #[command(display_order = 2)]
+    Fix(Box<drill::Fix>),
+}
 
 /// A command.
 #[derive(Debug, Subcommand)]
@@ -118,10 +128,14 @@ pub enum SuiteCommand {
 }
 
 impl Cli {
-    /// Returns the given command, or `serve` if there is none.
+    /// Returns the given command, or `serve` if there is none. `fix` is a drill that goes on to repair.
     #[must_use]
     pub fn into_command(self) -> Command {
-        self.command.unwrap_or(Command::Serve(self.flags))
+        match self.command {
+            Some(GivenCommand::Public(command)) => command,
+            Some(GivenCommand::Fix(fix)) => Command::Ask(SuiteCommand::Drill(Box::new(fix.into_drill()))),
+            None => Command::Serve(self.flags),
+        }
     }
 }
 
@@ -194,8 +208,8 @@ mod tests {
             );
         }
         for command in [
-            "serve", "demo", "drill", "env", "record", "stats", "assert", "events", "faults", "holds", "deliver",
-            "objects", "reset", "ready", "ca",
+            "serve", "demo", "drill", "fix", "env", "record", "stats", "assert", "events", "faults", "holds",
+            "deliver", "objects", "reset", "ready", "ca",
         ] {
             assert!(help.contains(&format!("\n  {command} ")), "{command}");
         }

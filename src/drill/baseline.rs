@@ -20,7 +20,7 @@ pub(super) struct Baseline {
     pub(super) calls: Vec<BaselineCall>,
     pub(super) expected: Vec<Expected>,
     /// What the next tick or the second sweep does without any fault, such as a daily report.
-    recurring: Vec<Expected>,
+    pub(super) recurring: Vec<Expected>,
     /// Whether its calls are made from samples, which can make two of them equal.
     pub(super) has_samples: bool,
     /// For each request of the run, reads included, what stays the same from run to run.

@@ -12,6 +12,7 @@
 //! - One run: `process`, `trigger`, `worker`, `recorder` (follows the server), `rules`, `rejections`, `session`, `injector` (which call gets the
 //!   fault), `faulting` (applies it) and `executor`.
 //! - All runs: `preparation` (the baseline) and `scheduler`.
+//! - For `ackdrop fix`: `repeats` (what to repair) and `proof`.
 //! - `deprecated` has the Rust items of earlier releases.
 
 mod advice;
@@ -37,10 +38,12 @@ mod outcome;
 mod plan;
 mod preparation;
 mod process;
+mod proof;
 mod recalculation;
 mod recorder;
 mod rejections;
 mod repeat;
+mod repeats;
 pub(crate) mod report;
 mod request;
 mod rules;
@@ -69,8 +72,10 @@ pub(crate) use self::options::{DrillOptions, HOLD_LIMIT, JOBS};
 pub use self::options::{QUIET, TIMEOUT, flags};
 pub(crate) use self::outcome::DrillOutcome;
 pub use self::outcome::UsedN8n;
+pub(crate) use self::proof::{Differences, DrilledTrigger};
 pub use self::repeat::quoted;
 pub(crate) use self::repeat::{header_argument, quoted_without_secrets};
+pub(crate) use self::repeats::repeated_writes;
 pub(crate) use self::scenario::ScenarioName;
 pub(crate) use self::scheduler::{DrillStep, run};
 pub(crate) use self::set::{DrillSet, Subject};

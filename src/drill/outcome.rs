@@ -55,6 +55,8 @@ pub(crate) struct DrillOutcome {
     pub(super) warnings: Vec<ScenarioResult>,
     /// The nodes that write and that no drill of their trigger has reached.
     pub(super) unreached: Vec<String>,
+    /// The command that repairs its workflow file, if there is one.
+    pub(crate) fix_command: String,
 }
 
 /// A temporary n8n, and what was changed for it.

@@ -43,6 +43,16 @@ impl DrillSet {
     /// Adds a drill by its harm: duplicates of money, of messages and of records, then what is unproven, lost and safe.
     pub(crate) fn add(&mut self, subject: Subject, outcome: DrillOutcome) {
         self.drills.push((subject, outcome));
+        self.sort();
+    }
+
+    pub(crate) fn append(&mut self, other: Self) {
+        self.drills.extend(other.drills);
+        self.skipped.extend(other.skipped);
+        self.sort();
+    }
+
+    fn sort(&mut self) {
         self.drills.sort_by_cached_key(|(_, outcome)| {
             let worst = findings(outcome).first().map(|finding| finding.category);
             let failed = outcome

@@ -95,6 +95,10 @@ impl Signature {
         Self(steady.collect())
     }
 
+    pub(super) fn without(&self, field: &str) -> Self {
+        Self(self.0.iter().filter(|(name, _)| name != field).cloned().collect())
+    }
+
     /// Returns how well something fits this pattern.
     pub(super) fn score(&self, other: &Self) -> Score {
         let mut score = Score::default();

@@ -123,7 +123,8 @@ pub(super) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judge
         .iter()
         .any(|extra| extra.change.category == Category::Message);
     let is_done_before = run.has_try(TryReason::AfterSuccess) && judgement.missing.is_empty();
-    judgement.is_reported = is_alerted || (run.final_error().is_some() && !is_done_before) || gave_up(baseline, run);
+    judgement.is_reported =
+        is_alerted || run.sweeper_alerted || (run.final_error().is_some() && !is_done_before) || gave_up(baseline, run);
     judgement.loss = match rejected_call(baseline, run) {
         Some(call) if !judgement.missing.is_empty() || (judgement.is_reported && !is_done_before) => {
             Some(Loss::KeyMismatch(call))

@@ -86,6 +86,12 @@ impl Api {
         Ok(self.send(method, path, body).await?.0)
     }
 
+    /// Does the same for a POST, and also returns the body.
+    pub(super) async fn post(&self, path: &str, body: &Value) -> Result<(u16, String), N8nError> {
+        let (status, body, _) = self.send(Method::POST, path, Some(body)).await?;
+        Ok((status, String::from_utf8_lossy(&body).into_owned()))
+    }
+
     /// Opens a link that resumes an execution, and submits its form if it shows one. Returns whether n8n accepted that.
     pub(super) async fn follow(&self, link: &str) -> Result<bool, N8nError> {
         let (status, page, _) = self.send(Method::GET, link, None).await?;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use super::change::{Change, ChangeKind};
+use super::claims::{is_claim_node, is_claims_sweeper};
 use super::event::item;
 use super::flow::{Flow, list, name, short_kind, text};
 use super::mending::Pins;
@@ -115,6 +116,9 @@ impl Bundle {
     fn pass_on_readings(&mut self) {
         for at in (0..self.members.len()).rev() {
             for (caller, callee) in self.members[at].calls.clone() {
+                if self.members[at].flow.node(&caller).is_some_and(is_claim_node) {
+                    continue;
+                }
                 let callee = &self.members[callee];
                 let trigger = callee
                     .flow
@@ -219,7 +223,14 @@ impl Bundle {
     /// Returns whether anything starts the job a second time without a person.
     pub(super) fn runs_again(&self) -> bool {
         let has_handler = self.members.iter().any(|member| member.error_handler.is_some());
-        matches!(self.origin, Origin::Sender | Origin::Clock) || self.entries.len() > 1 || has_handler
+        matches!(self.origin, Origin::Sender | Origin::Clock) || self.own_sweepers().next().is_some() || has_handler
+    }
+
+    /// Iterates over the sweepers that the owner has built. That of the claims never writes.
+    pub(super) fn own_sweepers(&self) -> impl Iterator<Item = &Entry> {
+        self.entries[1..]
+            .iter()
+            .filter(|entry| !is_claims_sweeper(&self.members[entry.member].flow, &entry.node))
     }
 
     /// Returns whether the sender gets the response only when the workflow says so, and thus learns of a failure.
@@ -268,7 +279,7 @@ impl Member {
             let called = callee
                 .iter()
                 .flat_map(|((at, trigger), _)| library.behind(*at, trigger));
-            if library.writes(node) || { called }.any(|(_, node)| library.writes(node)) {
+            if !is_claim_node(node) && (library.writes(node) || { called }.any(|(_, node)| library.writes(node))) {
                 writes.push(name(node).to_owned());
             }
             if let Some(((callee, _), is_assumed)) = callee {

@@ -38,6 +38,8 @@ pub(super) enum ChangeKind {
     LeftOut(String),
     /// It waits for a moment only.
     Shortened,
+    /// It sweeps claims of any age.
+    WithoutAgeLimit,
     /// It is started, because nothing else starts the workflow.
     Started,
     /// An agent calls the tools that it offered.
@@ -112,6 +114,7 @@ impl fmt::Display for Change {
             ChangeKind::UsesTools => f.write_str("runs as a Tools Agent, so that the mocked model calls its tools"),
             ChangeKind::LeftOut(why) => write!(f, "was left out, because {}", why.trim_end_matches('.')),
             ChangeKind::Shortened => f.write_str("waits for 10 ms only"),
+            ChangeKind::WithoutAgeLimit => f.write_str("takes claims of any age"),
             ChangeKind::Started => f.write_str("is started by hand, because the file has no trigger"),
             ChangeKind::CallsTools => f.write_str("waits for others to call its tools, so an agent calls them"),
             ChangeKind::CallsItself => {

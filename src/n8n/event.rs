@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::claims::{FIELD, is_record};
 use super::flow::Flow;
 use super::fork::{ABSENT, is_fork, output_towards, wanted, wanted_by_script};
 use super::lineage::{comes_from, paths_in};
@@ -116,7 +117,15 @@ pub(super) fn complete(flow: &Flow, name: &str, mut item: Value, sample: Value) 
 /// Returns all that the workflow reads of a node's item.
 fn read_of(flow: &Flow, name: &str) -> Vec<(Vec<Step>, Hint)> {
     let mut all = Vec::new();
-    for (reader, node) in flow.by_name() {
+    for reading in readings(&flow.also_read) {
+        // Without a node, it is the trigger's.
+        let is_own = reading
+            .node
+            .as_deref()
+            .map_or_else(|| flow.before(name).is_empty(), |node| node == name);
+        all.extend(is_own.then_some((reading.path, reading.hint)));
+    }
+    for (reader, node) in flow.by_name().into_iter().filter(|(_, node)| !is_record(node)) {
         for reading in readings(&node["parameters"]) {
             all.extend(
                 paths_in(flow, reader, &reading, name)
@@ -125,7 +134,24 @@ fn read_of(flow: &Flow, name: &str) -> Vec<(Vec<Step>, Hint)> {
             );
         }
     }
+    all.retain(|(path, _)| path.first() != Some(&Step::Field(FIELD.to_owned())));
     all
+}
+
+/// Returns the fields that the workflow reads of a node's item, each once.
+pub(super) fn read_paths(flow: &Flow, name: &str) -> Vec<Vec<Step>> {
+    let all: Vec<_> = read_of(flow, name).into_iter().map(|(path, _)| path).collect();
+    let is_leaf = |(at, path): &(usize, &Vec<Step>)| {
+        !all[..*at].contains(path)
+            && !all
+                .iter()
+                .any(|other| other.len() > path.len() && other.starts_with(path))
+    };
+    all.iter()
+        .enumerate()
+        .filter(is_leaf)
+        .map(|(_, path)| path.clone())
+        .collect()
 }
 
 fn remove_absent(item: &mut Value) {

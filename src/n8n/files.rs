@@ -1,15 +1,20 @@
 //! The workflows of all files that a drill was given, and those of them that it drills.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::str::FromStr;
+
+use serde_json::Value;
 
 use super::file::{self, Unreadable};
 use super::flow::{Flow, short_kind};
+use super::repair::GivenId;
 use super::source::WorkflowSource;
+use crate::input;
 use crate::terminal::printable;
 
 /// A workflow, or a file that should have had one.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct GivenWorkflow {
     /// The file, as the user has named it.
     pub(crate) file: String,
@@ -49,7 +54,7 @@ impl GivenWorkflow {
 
     /// Stands for a file that has no readable workflow.
     pub(crate) fn broken(file: &str, shown: &str, why: String) -> Self {
-        let source = WorkflowSource::new(shown.to_owned(), Flow::new("", &serde_json::Value::Null));
+        let source = WorkflowSource::new(shown.to_owned(), Flow::new("", &Value::Null));
         Self::new(file, source, Some(why))
     }
 
@@ -73,6 +78,49 @@ impl GivenWorkflow {
 
     pub(crate) fn has_webhook(&self) -> bool {
         self.source.flow.nodes.iter().any(|node| short_kind(node) == "webhook")
+    }
+
+    /// Returns how its nodes name a credential of this kind.
+    pub(crate) fn credential(&self, kind: &str) -> Option<&Value> {
+        self.source
+            .flow
+            .nodes
+            .iter()
+            .find_map(|node| node["credentials"].get(kind))
+    }
+
+    /// Lets its sample events have the fields of an id.
+    pub(crate) fn expect_fields(&mut self, id: &GivenId) {
+        self.source.flow.also_read = id.script().into();
+    }
+
+    /// Puts a changed workflow in its place, as if it were read from another file.
+    pub(crate) fn replace(&mut self, file: &str, workflow: &Value) {
+        let old = &self.source.flow;
+        self.source.flow = Flow {
+            id: old.id.clone(),
+            also_read: old.also_read.clone(),
+            ..Flow::new(&old.name, workflow)
+        };
+        (self.file, self.source.name) = (file.to_owned(), input::name(Path::new(file)));
+    }
+
+    /// Returns the text of its file with a changed workflow in its place.
+    pub(crate) fn file_with(&self, text: &str, workflow: &Value) -> String {
+        fn place<'v>(value: &'v mut Value, old: &Value) -> Option<&'v mut Value> {
+            match value {
+                value if value == old => Some(value),
+                Value::Array(items) => items.iter_mut().find_map(|item| place(item, old)),
+                Value::Object(fields) => fields.values_mut().find_map(|field| place(field, old)),
+                _ => None,
+            }
+        }
+        let mut file = serde_json::from_str(text).unwrap_or_default();
+        match place(&mut file, &self.source.flow.original) {
+            Some(place) => *place = workflow.clone(),
+            None => file = workflow.clone(),
+        }
+        format!("{file:#}\n")
     }
 
     /// Returns the texts by which `--workflow` chooses it.

@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
+use super::claims::is_route;
+
 /// The working copy of a workflow.
 #[derive(Clone, Debug)]
 pub(super) struct Flow {
@@ -17,6 +19,8 @@ pub(super) struct Flow {
     pub(super) original: Arc<Value>,
     /// For each node that passes its items on to a sub-workflow, an item with what that one reads.
     pub(super) passed_on: BTreeMap<String, Value>,
+    /// An expression whose fields the samples must have, although no node reads them.
+    pub(super) also_read: Value,
 }
 
 impl Flow {
@@ -52,6 +56,7 @@ impl Flow {
             connections,
             original: Arc::new(file.clone()),
             passed_on: BTreeMap::new(),
+            also_read: Value::Null,
         }
     }
 
@@ -77,10 +82,34 @@ impl Flow {
         outputs.map(names).collect()
     }
 
-    /// Returns the nodes that lead directly to a node.
+    /// Returns the nodes that lead directly to a node. The way around a claimed write does not count, because it carries that write's items.
     pub(super) fn before(&self, name: &str) -> Vec<&str> {
-        let leads = |node: &&str| self.outputs(node).iter().flatten().any(|next| *next == name);
+        let leads = |node: &&str| {
+            let position = self.outputs(node).iter().position(|next| next.contains(&name));
+            position.is_some_and(|output| {
+                output == 0
+                    || !self
+                        .node(node)
+                        .is_some_and(|node| short_kind(node) == "switch" && is_route(node))
+            })
+        };
         self.names().filter(leads).collect()
+    }
+
+    /// Returns all nodes that lead to a node, the nearest first.
+    pub(super) fn upstream(&self, name: &str) -> Vec<&str> {
+        let (mut found, mut at) = (self.before(name), 0);
+        while let Some(node) = found.get(at) {
+            let new: Vec<_> = self
+                .before(node)
+                .into_iter()
+                .filter(|node| !found.contains(node))
+                .collect();
+            found.extend(new);
+            at += 1;
+        }
+        found.retain(|node| *node != name);
+        found
     }
 
     /// Returns the models, tools and other helpers of an agent or a chain.

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::claims::is_route;
 use super::flow::{Flow, short_kind};
 
 /// Stands for a field that an item must not have.
@@ -19,7 +20,7 @@ pub(super) fn is_fork(node: &Value) -> bool {
     matches!(
         short_kind(node),
         "if" | "switch" | "filter" | "textClassifier" | "sentimentAnalysis"
-    )
+    ) && !is_route(node)
 }
 
 /// Returns the output of a fork behind which most of these nodes are.

@@ -7,10 +7,12 @@ use serde_json::Value;
 use time::OffsetDateTime;
 
 use super::bundle::Bundle;
+use super::claims::{is_claim_node, stops_after_error, uses_claims};
 use super::copy::{RETRY_PAUSE, SHORT_TIMEOUT, Variant};
 use super::execution::Execution;
 use super::flow::{continues, kind, name, service};
 use super::plan::Origin;
+use super::repair::Site;
 use super::store::{is_unseen, keeps_history, uses_server};
 use super::workflow::NodeRole;
 use crate::terminal::printable;
@@ -168,6 +170,60 @@ impl Insight {
         self.bundle.entries[1..].iter().map(|entry| entry.node.as_str())
     }
 
+    /// Iterates over the names of those that the owner has built.
+    pub(crate) fn own_sweepers(&self) -> impl Iterator<Item = &str> {
+        self.bundle.own_sweepers().map(|entry| entry.node.as_str())
+    }
+
+    /// Returns whether a sweeper has asked for a person in a run, by a Stop and Error.
+    pub(crate) fn has_sweeper_alerted(&self, run: &str) -> bool {
+        let alerts = |execution: &Execution| {
+            let failed = execution
+                .failed
+                .as_ref()
+                .and_then(|node| self.bundle.members[execution.member].flow.node(node));
+            let mut sweepers = self.bundle.entries[1..].iter();
+            failed.is_some_and(|node| service(node) == "stopAndError")
+                && sweepers.any(|entry| entry.member == execution.member && execution.ran(&entry.node))
+        };
+        self.history()
+            .get(run)
+            .is_some_and(|executions| executions.iter().any(alerts))
+    }
+
+    /// Returns the name of a node if it is in the drilled workflow.
+    pub(crate) fn own_name(node: Node<'_>) -> Option<String> {
+        (node.member == 0).then(|| node.name().to_owned())
+    }
+
+    /// Returns where the drilled workflow makes the call of this time. A tool has no such place, because only its agent has items.
+    pub(crate) fn site_at(&self, time: OffsetDateTime) -> Option<Site> {
+        let (write, all, member) = (
+            *self.nodes_at(time).first()?,
+            self.all_at(time),
+            &self.bundle.members[0],
+        );
+        let is_tool =
+            |node: &Node<'_>| self.bundle.members[node.member].flow.connections[node.name()]["ai_tool"].is_array();
+        let callers = all
+            .iter()
+            .filter(|node| member.calls.contains_key(node.name()) && !is_claim_node(node.json));
+        let places = [&write]
+            .into_iter()
+            .chain(callers)
+            .filter(|node| node.member == 0 && !member.flow.before(node.name()).is_empty());
+        let site = |node: &Node<'_>| {
+            let mut entries = self.bundle.entries.iter();
+            let entry = entries.find(|entry| entry.member == 0 && member.flow.leads(&entry.node, node.name()))?;
+            Some(Site {
+                trigger: entry.node.clone(),
+                node: node.name().to_owned(),
+                write: Self::own_name(write),
+            })
+        };
+        { places }.find_map(site).filter(|_| !all.iter().any(is_tool))
+    }
+
     /// Returns the positions of its workflows among the given ones.
     pub(crate) fn workflows(&self) -> impl Iterator<Item = usize> {
         self.bundle.members.iter().map(|member| member.workflow)
@@ -187,7 +243,11 @@ impl Insight {
     /// Returns whether what the workflow does may depend on the time between two events: a key may have the time in it, or a claim may expire.
     pub(crate) fn may_read_clock(&self) -> bool {
         let reads_clock = |node: &Value| {
-            let parameters = node["parameters"].to_string();
+            let parameters = if uses_claims(node) || is_claim_node(node) {
+                String::new()
+            } else {
+                node["parameters"].to_string()
+            };
             ["$now", "$today", "Date", "time", "Time", "NOW(", "now("]
                 .iter()
                 .any(|word| parameters.contains(word))
@@ -200,7 +260,14 @@ impl Insight {
     pub(crate) fn may_read_status(&self, time: OffsetDateTime) -> bool {
         let sees_error = |node: &Node<'_>| {
             let member = &self.bundle.members[node.member];
-            continues(node.json)
+            let has_record = member
+                .flow
+                .outputs(node.name())
+                .concat()
+                .into_iter()
+                .filter_map(|next| member.flow.node(next))
+                .any(stops_after_error);
+            (continues(node.json) && !has_record)
                 || member.error_handler.is_some()
                 || node.json["parameters"].to_string().contains("neverError")
                 || kind(node.json).contains("langchain")

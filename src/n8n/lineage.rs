@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::claims::is_claim_node;
 use super::flow::{Flow, list, short_kind, text};
 use super::reading::{Reading, Step, readings};
 
@@ -111,6 +112,7 @@ pub(super) fn passes(flow: &Flow, name: &str) -> bool {
     let Some(node) = flow.node(name) else { return false };
     let parameters = &node["parameters"];
     match short_kind(node) {
+        _ if is_claim_node(node) => true,
         "if" | "switch" | "filter" | "merge" | "wait" | "noOp" | "limit" | "splitInBatches" | "sort"
         | "removeDuplicates" | "respondToWebhook" | "textClassifier" | "executionData" => true,
         "dataTable" => matches!(parameters["operation"].as_str(), Some("rowExists" | "rowNotExists")),

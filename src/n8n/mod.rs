@@ -10,11 +10,13 @@
 //!   Each [`Change`] is reported.
 //! - n8n itself: `install`, `process`, `api`, `control`, `watch` (the executions of a run) and `execution`.
 //! - For the report: `insight`, `doubts` and `advice`.
+//! - For `ackdrop fix`: `repair` patches a file, and `claims` recognises the nodes that it has added.
 
 mod advice;
 mod api;
 mod bundle;
 mod change;
+mod claims;
 mod control;
 mod copy;
 mod credentials;
@@ -37,6 +39,7 @@ mod plan;
 mod process;
 mod reading;
 mod rehearsal;
+mod repair;
 mod replacing;
 mod seeds;
 mod source;
@@ -56,10 +59,13 @@ pub(crate) use self::insight::Insight;
 pub use self::install::{Program, USUAL_VERSION, find};
 pub(crate) use self::plan::{Case, Library, NoCase};
 pub use self::process::N8n;
+pub(crate) use self::repair::{
+    GivenId, Repair, RepairError, RepairOptions, RepairStep, RepeatedWrite, Repetition, Store, UnclearId,
+};
 pub use self::source::WorkflowSource;
 pub(crate) use self::source::{fuzz, parse_event};
 pub use self::workflow::{NodeRole, RunEnd, Workflow};
-pub(crate) use self::workflow::{ONLY_READS, Start};
+pub(crate) use self::workflow::{ONLY_READS, Response, Start};
 
 /// Returns whether n8n calls a host by itself, for telemetry and news.
 pub(crate) fn is_own_host(host: &str) -> bool {

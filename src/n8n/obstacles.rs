@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::bundle::Member;
 use super::change::{Change, ChangeKind};
+use super::claims::{is_claim, is_record};
 use super::event::item;
 use super::execution::Execution;
 use super::flow::{Flow, continues, service, short_kind, text};
@@ -95,7 +96,12 @@ impl Member {
             .find(is_hidden)
             .or(execution.failed.as_ref())
             .filter(|name| self.flow.node(name).is_some())?;
-        let failed = &failed.clone();
+        let failed = &match self.flow.node(failed)? {
+            node if is_claim(node) => return None,
+            // It passes on the error of its write.
+            node if is_record(node) => (*self.flow.before(failed).first()?).to_owned(),
+            _ => failed.clone(),
+        };
         let error = execution.errors.get(failed).map_or("", String::as_str);
         let is_plain = self.flow.node(failed).is_some_and(|node| node["retryOnFail"] != true)
             && root_of(&self.flow, failed).is_none();

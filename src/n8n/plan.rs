@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::change::Change;
+use super::claims::{is_claims_sweeper, shorten_age_limit};
 use super::copy::shorten_waits;
 use super::credentials::needs_server;
 use super::files::GivenWorkflow;
@@ -74,6 +75,7 @@ impl Library {
                 .map(|name| Change::new(&name, super::change::ChangeKind::WithoutProxy))
                 .collect();
             changes.extend(shorten_waits(&mut flow));
+            changes.extend(shorten_age_limit(&mut flow));
             if given.source.mends {
                 changes.extend(call_tools(&mut flow));
             }
@@ -242,6 +244,7 @@ impl Library {
         };
         let place = |node: &Value| (workflow, name(node).to_owned());
         let mut triggers = self.own_triggers(workflow);
+        triggers.retain(|node| !is_claims_sweeper(flow, name(node)));
         // A manual trigger beside another is there for trying.
         let is_automatic = |node: &Value| short_kind(node) != "manualTrigger";
         let others = triggers.clone();

@@ -9,6 +9,7 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::bundle::Bundle;
+use super::claims::uses_claims;
 use super::copy::Variant;
 use super::execution::Execution;
 use super::flow::{list, name};
@@ -149,6 +150,17 @@ impl Rehearsal<'_> {
             watch.settle(limit).await?;
         }
         let mut sweeps = watch.executions().await.split_off(own.len());
+        // The claims of a repaired workflow need neither seeds nor mending.
+        let is_about_claims = |execution: &Execution| {
+            let flow = &self.bundle.members[execution.member].flow;
+            execution
+                .items
+                .keys()
+                .filter_map(|node| flow.node(node))
+                .any(uses_claims)
+        };
+        own.retain(|execution| !is_about_claims(execution));
+        sweeps.retain(|execution| !is_about_claims(execution));
         let (writes, unmodelled) = self.calls_since(&newest["next"]).await?;
         let ticks = self.bundle.origin == Origin::Clock
             && !writes.is_empty()

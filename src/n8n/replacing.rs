@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::bundle::Member;
 use super::change::{Change, ChangeKind};
+use super::claims::is_claim_node;
 use super::event::{item, merge};
 use super::execution::Execution;
 use super::flow::{kind, short_kind};
@@ -41,7 +42,10 @@ impl Member {
 
     pub(super) fn can_stub(&self, types: &NodeTypes, name: &str) -> bool {
         let has_tools = self.flow.helpers(name).into_iter().any(|helper| self.is_write(helper));
-        let is_node = self.flow.node(name).is_some_and(|node| !types.is_trigger(node));
+        let is_node = self
+            .flow
+            .node(name)
+            .is_some_and(|node| !types.is_trigger(node) && !is_claim_node(node));
         is_node && !self.is_write(name) && !has_tools && !self.pins.contains_key(name)
     }
 
@@ -136,7 +140,7 @@ impl Member {
                 || self
                     .flow
                     .node(name)
-                    .is_some_and(|node| is_fork(node) || short_kind(node) == "noOp")
+                    .is_some_and(|node| is_fork(node) || short_kind(node) == "noOp" || is_claim_node(node))
         };
         chain
             .find(|name| !is_routing(name))

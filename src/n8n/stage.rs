@@ -11,12 +11,13 @@ use tokio::time::{Instant, sleep};
 
 use super::N8nError;
 use super::bundle::Bundle;
+use super::claims::TABLE_PREFIX;
 use super::copy::{Target, Variant, copy, primer};
 use super::flow::{list, text};
 use super::process::N8n;
-use super::seeds::{Table, objects, tables};
+use super::seeds::{Subject, Table, objects, tables};
 use super::source::WorkflowSource;
-use super::store::{keeps_history, uses_static_data};
+use super::store::{keeps_history, uses_server, uses_static_data};
 use super::values::with_run;
 use crate::client::SuiteClient;
 
@@ -84,7 +85,9 @@ impl Stage {
     pub(super) async fn set(&mut self, bundle: &Bundle, variant: &Variant, digits: &str) -> Result<Copies, StageError> {
         self.n8n.control.begin(digits);
         let subjects = bundle.subjects();
-        self.fill_tables(&tables(&subjects), digits).await?;
+        // The owner's database keeps the jobs of earlier runs, and without their claims a sweeper would do them again.
+        let keeps_claims = bundle.nodes().any(uses_server);
+        self.fill_tables(&tables(&subjects), keeps_claims, digits).await?;
         // Static data and the history of Remove Duplicates belong to a workflow, so a new copy has none.
         if bundle.nodes().any(|node| uses_static_data(node) || keeps_history(node)) {
             self.clear().await?;
@@ -98,22 +101,44 @@ impl Stage {
                 .call(Method::POST, "/_reset", None)
                 .await
                 .map_err(N8nError::from)?;
-            // Real models call a tool again that failed, and nobody can know when.
-            let again = ("/_objects/openai/rules/again".to_owned(), json!({"again": true}));
-            let seeds = objects(&subjects)
-                .into_iter()
-                .filter(|seed| !seed.is_in(&self.own_objects))
-                .map(|seed| (seed.path(digits), with_run(&seed.fields, digits)));
-            for (path, fields) in seeds.chain([again]) {
-                // If a mock rejects a seed, its node finds nothing and is reported as replaced.
-                self.suite
-                    .ask(Method::PUT, &path, Some(&fields))
-                    .await
-                    .map_err(N8nError::from)?;
-            }
+            self.seed(&subjects, digits).await?;
         }
         let found = self.copies.iter().find(|(known, _)| known == variant);
         Ok(found.map(|(_, copies)| copies.clone()).unwrap_or_default())
+    }
+
+    /// Adds what the event of another run should find to the run that is under way.
+    pub(super) async fn add_samples(&self, bundle: &Bundle, digits: &str) -> Result<(), N8nError> {
+        self.n8n.control.begin(digits);
+        let subjects = bundle.subjects();
+        for (name, table) in tables(&subjects) {
+            if let Some((path, (id, _))) = self.tables_path.as_ref().zip(self.tables.get(&name)) {
+                self.insert_rows(&format!("{path}/{id}"), &table.rows(), digits).await?;
+            }
+        }
+        self.seed(&subjects, digits).await
+    }
+
+    async fn seed(&self, subjects: &[Subject], digits: &str) -> Result<(), N8nError> {
+        // Real models call a tool again that failed, and nobody can know when.
+        let again = ("/_objects/openai/rules/again".to_owned(), json!({"again": true}));
+        let seeds = objects(subjects)
+            .into_iter()
+            .filter(|seed| !seed.is_in(&self.own_objects))
+            .map(|seed| (seed.path(digits), with_run(&seed.fields, digits)));
+        for (path, fields) in seeds.chain([again]) {
+            // If a mock rejects a seed, its node finds nothing and is reported as replaced.
+            self.suite.ask(Method::PUT, &path, Some(&fields)).await?;
+        }
+        Ok(())
+    }
+
+    async fn insert_rows(&self, table: &str, rows: &[Value], digits: &str) -> Result<(), N8nError> {
+        if !rows.is_empty() {
+            let rows = json!({"data": with_run(&json!(rows), digits)});
+            self.n8n.api.post(&format!("{table}/insert"), &rows).await?;
+        }
+        Ok(())
     }
 
     /// Deactivates all copies in n8n, also those of earlier drills.
@@ -244,7 +269,12 @@ impl Stage {
     }
 
     /// Leaves exactly these tables, with their first rows. One that the workflow creates is left to it.
-    async fn fill_tables(&mut self, wanted: &BTreeMap<String, Table>, digits: &str) -> Result<(), N8nError> {
+    async fn fill_tables(
+        &mut self,
+        wanted: &BTreeMap<String, Table>,
+        keeps_claims: bool,
+        digits: &str,
+    ) -> Result<(), N8nError> {
         if wanted.is_empty() {
             return Ok(());
         }
@@ -265,6 +295,9 @@ impl Stage {
         let existing = api.call(Method::GET, &format!("{path}?take=250"), None).await?;
         let mut ids = BTreeMap::new();
         for (name, id) in list(&existing["data"]).map(|table| (text(&table["name"]), text(&table["id"]))) {
+            if keeps_claims && name.starts_with(TABLE_PREFIX) && wanted.contains_key(&name) {
+                continue;
+            }
             // One that the workflow has created stays, as in production.
             let is_own = !self.copies.is_empty() && wanted.get(&name).is_some_and(|table| table.is_own);
             if is_own || self.tables.contains_key(&name) {
@@ -290,13 +323,8 @@ impl Stage {
                     .insert(name.clone(), (text(&created["id"]), table.columns()));
                 self.copies.clear();
             }
-            if let Some(id) = ids.get(name).filter(|_| !rows.is_empty()) {
-                api.status(
-                    Method::POST,
-                    &format!("{path}/{id}/insert"),
-                    Some(&json!({"data": with_run(&json!(rows), digits)})),
-                )
-                .await?;
+            if let Some(id) = ids.get(name) {
+                self.insert_rows(&format!("{path}/{id}"), &rows, digits).await?;
             }
         }
         Ok(())

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::claims::is_claim_node;
 use super::flow::{Flow, continues, kind, list, name, service, short_kind, text};
 use super::fork::is_fork;
 use super::lineage::passes;
@@ -229,7 +230,8 @@ impl<'g> Guards<'g> {
     pub(super) fn sources(self, node: &'g str) -> BTreeSet<&'g str> {
         let (mut seen, mut found, mut next) = (BTreeSet::from([node]), BTreeSet::new(), vec![node]);
         while let Some(reader) = next.pop() {
-            let parameters = self.flow.node(reader).map_or(&Value::Null, |node| &node["parameters"]);
+            let own = self.flow.node(reader).filter(|node| !is_claim_node(node));
+            let parameters = own.map_or(&Value::Null, |node| &node["parameters"]);
             let all = parameters.to_string();
             let is_named = |other: &&str| {
                 ["'", "\\\""].iter().any(|quote| {
@@ -254,7 +256,7 @@ impl<'g> Guards<'g> {
                 let is_origin = !self.access(source).stores.is_empty()
                     || self.types.is_trigger(found_node)
                     || kind(found_node).contains("langchain")
-                    || short_kind(found_node) == "executeWorkflow";
+                    || (short_kind(found_node) == "executeWorkflow" && !is_claim_node(found_node));
                 if is_origin {
                     found.insert(source);
                 } else {
@@ -282,7 +284,7 @@ impl<'g> Guards<'g> {
             is_opaque || !self.types.knows(node) || access(self.types, node).writes
         };
         let mut writers = list(&self.flow.original["nodes"])
-            .filter(|node| short_kind(node) != "stickyNote")
+            .filter(|node| short_kind(node) != "stickyNote" && !is_claim_node(node))
             .filter(may_write);
         writers.any(|node| vendor(node).is_none_or(|other| other.contains(&own) || own.contains(&other)))
     }

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::claims::{is_claim, is_claims_sweeper, uses_claims};
 use super::flow::{name, short_kind};
 use super::plan::{Library, Origin, Place};
 use super::store::{access, keeps_history, uses_server, uses_static_data};
@@ -41,6 +42,7 @@ impl Library {
         let reading = self.behind(schedule.0, &schedule.1);
         let reads: Vec<_> = reading
             .iter()
+            .filter(|(_, node)| !uses_claims(node))
             .map(|(_, node)| access(&self.types, node))
             .filter(|access| access.reads)
             .collect();
@@ -63,6 +65,15 @@ impl Library {
 
     /// Returns whether a schedule runs after the jobs of another trigger, because it may finish or repeat them.
     pub(super) fn follows(&self, schedule: &Place, worker: &Place) -> bool {
+        if is_claims_sweeper(self.flow(worker.0), &worker.1) {
+            return false;
+        }
+        if is_claims_sweeper(self.flow(schedule.0), &schedule.1) {
+            return self
+                .behind(worker.0, &worker.1)
+                .iter()
+                .any(|(at, node)| *at == schedule.0 && is_claim(node));
+        }
         let shared = if self.is_clock(schedule) {
             self.shared_writes(schedule, worker)
         } else {
@@ -117,7 +128,17 @@ impl Library {
                     .map_or(schedule.clone(), |node| name(node).to_owned()),
             )
         };
-        named.filter_map(first_of).chain(found).map(by_webhook).collect()
+        let mut all: Vec<_> = named.filter_map(first_of).chain(found).map(by_webhook).collect();
+        // The owner's sweeper may be the one that has claims, and they are swept last.
+        let of_claims = self
+            .all_triggers()
+            .filter(|other| is_claims_sweeper(self.flow(other.0), &other.1));
+        let further: Vec<_> = of_claims
+            .filter(|other| !all.contains(other) && all.iter().any(|own| self.follows(other, own)))
+            .collect();
+        all.extend(further);
+        all.sort_by_key(|(at, trigger)| is_claims_sweeper(self.flow(*at), trigger));
+        all
     }
 
     /// Returns a trigger whose jobs this one follows.

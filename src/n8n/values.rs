@@ -24,6 +24,11 @@ const ID_WORDS: [&str; 9] = [
     "slug",
 ];
 
+/// Returns whether the last word of a field's name says that it identifies something.
+pub(super) fn is_id_word(word: &str) -> bool {
+    ID_WORDS.contains(&word)
+}
+
 /// Returns a value with the digits of a run in it.
 pub(super) fn with_run(value: &Value, digits: &str) -> Value {
     let text = value.to_string().replace(RUN_NUMBER, "{run}").replace("{run}", digits);
@@ -119,7 +124,13 @@ pub(super) fn usual(node: &Value) -> Value {
         }
         "webhook" => json!({"headers": {}, "params": {}, "query": {}, "body": {}}),
         "formTrigger" | "form" => labels(&parameters["formFields"]["values"], "fieldLabel"),
-        "executeWorkflowTrigger" => labels(&parameters["workflowInputs"]["values"], "name"),
+        "executeWorkflowTrigger" => {
+            let mut inputs = labels(&parameters["workflowInputs"]["values"], "name");
+            inputs
+                .as_object_mut()
+                .map(|inputs| inputs.shift_remove(super::claims::FIELD));
+            inputs
+        }
         _ => json!({}),
     }
 }
@@ -193,7 +204,7 @@ fn now() -> String {
 }
 
 /// Splits `orderId` and `Order ID` into `order` and `id`.
-fn words(name: &str) -> Vec<String> {
+pub(super) fn words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut was_lower = false;
     for c in name.chars() {

@@ -62,6 +62,7 @@ struct Seen {
 pub(super) struct Delivered {
     /// The status of the response, if there was one.
     pub(super) status: Option<u16>,
+    pub(super) body: String,
     pub(super) execution: Execution,
 }
 
@@ -84,7 +85,18 @@ impl Watch {
 
     /// Starts an entry, and waits for the end of its execution.
     pub(super) async fn deliver(&self, bundle: &Bundle, entry: usize, limit: Duration) -> Result<Delivered, N8nError> {
-        let event = with_run(&bundle.entries[entry].event, &self.digits);
+        self.deliver_as(&self.digits, bundle, entry, limit).await
+    }
+
+    /// Does the same with the event of another run.
+    pub(super) async fn deliver_as(
+        &self,
+        digits: &str,
+        bundle: &Bundle,
+        entry: usize,
+        limit: Duration,
+    ) -> Result<Delivered, N8nError> {
+        let event = with_run(&bundle.entries[entry].event, digits);
         let items = if event.is_array() { event } else { json!([event]) };
         let path = format!("/webhook/{}", Target::path(&self.copies.key, entry));
         self.start(&path, &json!({"items": items}), limit).await
@@ -104,11 +116,9 @@ impl Watch {
     }
 
     async fn start(&self, path: &str, body: &Value, limit: Duration) -> Result<Delivered, N8nError> {
-        let (_delivery, kills, mut status) = (self.n8n.control.delivery(), self.n8n.kills(), None);
+        let (_delivery, kills, mut response) = (self.n8n.control.delivery(), self.n8n.kills(), None);
         let run = async {
-            let response = self.n8n.api.status(Method::POST, path, Some(body)).await;
-            status = response.as_ref().ok().copied();
-            response?;
+            response = Some(self.n8n.api.post(path, body).await?);
             self.claim(kills).await
         };
         let ended = tokio::select! {
@@ -123,7 +133,12 @@ impl Watch {
             },
             ended => ended?,
         };
-        Ok(Delivered { status, execution })
+        let (status, body) = response.unzip();
+        Ok(Delivered {
+            status,
+            body: body.unwrap_or_default(),
+            execution,
+        })
     }
 
     /// Waits for an execution that the drill has started and that no other delivery has taken.

@@ -59,6 +59,13 @@ pub struct NodeRole {
     pub is_tool: bool,
 }
 
+/// What the sender of an event got.
+#[derive(Debug)]
+pub(crate) struct Response {
+    pub(crate) status: Option<u16>,
+    pub(crate) body: String,
+}
+
 /// What starts an execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Start {
@@ -166,6 +173,45 @@ impl Workflow {
         Ok(())
     }
 
+    /// Runs two different events without resetting anything between them, and then the sweepers.
+    pub(crate) async fn run_two(
+        &self,
+        [first, second]: &[String; 2],
+        at_once: bool,
+    ) -> Result<Vec<Response>, N8nError> {
+        // Another workflow may have run since its drill.
+        self.stage.lock().await.clear().await?;
+        self.begin(
+            first,
+            &if at_once {
+                self.insight.aligned()
+            } else {
+                Variant::Plain
+            },
+        )
+        .await?;
+        let (watch, bundle) = (self.watch()?, &self.insight.bundle);
+        let deliver = async |digits| watch.deliver_as(digits, bundle, 0, self.timeout).await;
+        let add_second = async || self.stage.lock().await.add_samples(bundle, second).await;
+        let delivered = if at_once {
+            add_second().await?;
+            tokio::try_join!(deliver(first), deliver(second))?
+        } else {
+            let delivered = deliver(first).await?;
+            watch.settle(self.timeout).await?;
+            add_second().await?;
+            (delivered, deliver(second).await?)
+        };
+        watch.settle(self.timeout).await?;
+        self.start(Start::Sweepers).await?;
+        watch.settle(self.timeout).await?;
+        self.end().await?;
+        Ok(<[Delivered; 2]>::from(delivered)
+            .into_iter()
+            .map(|Delivered { status, body, .. }| Response { status, body })
+            .collect())
+    }
+
     /// Stops what is left of the last run.
     pub(crate) async fn end(&self) -> Result<(), N8nError> {
         let last = self.watch.lock().unwrap_or_else(PoisonError::into_inner).take();
@@ -193,7 +239,7 @@ impl Workflow {
                 }
             }
         }
-        let Some(Delivered { status, execution }) = last else {
+        let Some(Delivered { status, execution, .. }) = last else {
             return Ok((
                 RunEnd {
                     is_success: true,

@@ -7,6 +7,7 @@ use clap::builder::RangedU64ValueParser;
 use http::Method;
 
 use super::file::FileOptions;
+use super::fix_arguments::Fix;
 use crate::cli::CommandError;
 use crate::cli::target::SuiteTarget;
 use crate::config::duration;
@@ -106,6 +107,9 @@ pub struct Drill {
     pub(super) markdown: Option<PathBuf>,
     #[command(flatten)]
     pub(super) target: SuiteTarget,
+    /// The arguments of `ackdrop fix`, if that is the command.
+    #[arg(skip)]
+    pub(super) fix: Option<Fix>,
 }
 
 const EXAMPLES: &str = "\

@@ -15,7 +15,7 @@ impl Drill {
         let mut files = [&self.html, &self.badge, &self.junit, &self.markdown]
             .into_iter()
             .flatten();
-        files.try_for_each(|file| junit::check_folder(file).map_err(|error| cannot_write(file, &error)))
+        files.try_for_each(|file| check_folder(file))
     }
 
     /// Writes all reports. It does so also if a drill could not run, so that no earlier report stays in their place.
@@ -37,7 +37,6 @@ impl Drill {
             _ if error.is_none() => write!(console.out, "{}", report::set::text(set, console.color))?,
             _ => {}
         }
-        let write = |file: &Path, text: &str| junit::write(file, text).map_err(|error| cannot_write(file, &error));
         if let Some(file) = &self.html {
             write(file, &report::set::html(set))?;
             writeln!(console.err, "Report:  {}", file.display())?;
@@ -91,6 +90,14 @@ fn junit(set: &DrillSet) -> String {
             .collect::<Vec<_>>(),
         "0",
     )
+}
+
+pub(super) fn check_folder(file: &Path) -> Result<(), CommandError> {
+    junit::check_folder(file).map_err(|error| cannot_write(file, &error))
+}
+
+pub(super) fn write(file: &Path, text: &str) -> Result<(), CommandError> {
+    junit::write(file, text).map_err(|error| cannot_write(file, &error))
 }
 
 fn cannot_write(file: &Path, error: &std::io::Error) -> CommandError {

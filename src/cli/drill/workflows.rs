@@ -8,7 +8,10 @@ use super::run_drill;
 use super::server::{ProcessSetup, UsedServer};
 use crate::cli::serve::Signals;
 use crate::cli::{CommandError, Console, env};
-use crate::drill::{DrillOptions, DrillOutcome, DrillSet, Subject, Trigger, Verdict, blocked_note, quoted};
+use crate::drill::{
+    DrillOptions, DrillOutcome, DrillSet, DrilledTrigger, Subject, Trigger, Verdict, blocked_note, quoted,
+};
+use crate::input::STDIN;
 use crate::ledger::secrets;
 use crate::n8n::{self, Case, GivenWorkflow, Library, N8n, NoCase, Workflow};
 use crate::terminal::{printable, printable_lines};
@@ -17,19 +20,33 @@ use crate::terminal::{printable, printable_lines};
 const MAX_BRANCHES: usize = 6;
 const NOT_TRIED: &str = "the drill was stopped before this workflow was done";
 
-/// The drills of one command.
-struct Series<'s, 'c> {
-    drill: &'s Drill,
-    server: &'s UsedServer,
-    setup: &'s ProcessSetup,
-    options: &'s dyn Fn(Trigger) -> DrillOptions,
+/// What the drills of one command share.
+pub(super) struct Series<'s> {
+    pub(super) drill: &'s Drill,
+    pub(super) server: &'s UsedServer,
+    pub(super) setup: &'s ProcessSetup,
+    pub(super) options: &'s dyn Fn(Trigger) -> DrillOptions,
+    pub(super) n8n: Arc<N8n>,
+    pub(super) arguments: Vec<String>,
+    /// Whether a repair follows, which must know the duplicates of all branches.
+    pub(super) is_for_repair: bool,
+}
+
+#[derive(Default)]
+pub(super) struct SeriesResult {
+    pub(super) set: DrillSet,
+    /// For a repair, the triggers and branches that could be drilled.
+    pub(super) triggers: Vec<(Subject, DrilledTrigger)>,
+    pub(super) is_stopped: bool,
+}
+
+/// The drills of one library, while they run.
+struct Pass<'s, 'c> {
+    series: &'s Series<'s>,
+    library: &'s Library,
     signals: &'s mut Signals,
     console: &'s mut Console<'c>,
-    n8n: Arc<N8n>,
-    library: &'s Library,
-    arguments: Vec<String>,
-    set: DrillSet,
-    is_stopped: bool,
+    result: SeriesResult,
 }
 
 /// A drill, with the writes that it did not reach.
@@ -75,51 +92,26 @@ impl Drill {
         };
         let mut library = n8n.library(given);
         library.sweep_event = sweep_event;
-        let library = &library;
-        let mut series = Series {
+        let series = Series {
             drill: self,
             server,
             setup,
             options,
-            signals,
-            console,
             n8n,
-            library,
             arguments,
-            set,
-            is_stopped: false,
+            is_for_repair: false,
         };
         let is_chosen = is_alone || self.file.chosen.is_some();
-        for (number, at) in (1..).zip(&selected) {
-            if selected.len() > 1 && !series.is_stopped {
-                series.console.say(&format!(
-                    "[{number}/{}] {}",
-                    selected.len(),
-                    subject(&library.given[*at], None).title()
-                ));
-            }
-            series.workflow(*at, is_chosen).await?;
-        }
-        if let Some((subject, why)) = series
-            .set
-            .skipped
-            .last()
-            .filter(|_| is_chosen && series.set.drills().is_empty())
-            .cloned()
-        {
-            series
-                .set
-                .add(subject.clone(), DrillOutcome::of_failure(&located(&subject.file, &why)));
-        }
-        if series.set.drills().is_empty() && self.file.trigger.is_some() {
+        set.append(series.run(&library, &selected, is_chosen, signals, console).await?.set);
+        if set.drills().is_empty() && self.file.trigger.is_some() {
             return Err(CommandError::Usage(
                 "--trigger names no trigger that brings work".to_owned(),
             ));
         }
-        Ok(Some(series.set))
+        Ok(Some(set))
     }
 
-    async fn start_n8n(
+    pub(super) async fn start_n8n(
         &self,
         given: &[GivenWorkflow],
         setup: &ProcessSetup,
@@ -147,18 +139,55 @@ fn subject(given: &GivenWorkflow, case: Option<&Case>) -> Subject {
     }
 }
 
-impl Series<'_, '_> {
+impl Series<'_> {
+    /// Drills the workflows at these positions. `is_chosen` says that the user has asked for just these.
+    pub(super) async fn run(
+        &self,
+        library: &Library,
+        selected: &[usize],
+        is_chosen: bool,
+        signals: &mut Signals,
+        console: &mut Console<'_>,
+    ) -> Result<SeriesResult, CommandError> {
+        let mut pass = Pass {
+            series: self,
+            library,
+            signals,
+            console,
+            result: SeriesResult::default(),
+        };
+        for (number, at) in (1..).zip(selected) {
+            if selected.len() > 1 && !pass.result.is_stopped {
+                let title = subject(&library.given[*at], None).title();
+                pass.console.say(&format!("[{number}/{}] {title}", selected.len()));
+            }
+            pass.workflow(*at, is_chosen).await?;
+        }
+        let set = &mut pass.result.set;
+        if let Some((subject, why)) = set
+            .skipped
+            .last()
+            .filter(|_| is_chosen && set.drills().is_empty())
+            .cloned()
+        {
+            set.add(subject.clone(), DrillOutcome::of_failure(&located(&subject.file, &why)));
+        }
+        Ok(pass.result)
+    }
+}
+
+impl Pass<'_, '_> {
     async fn workflow(&mut self, at: usize, is_chosen: bool) -> Result<(), CommandError> {
         let given = &self.library.given[at];
-        let (wanted, reach) = (&self.drill.file.trigger, &self.drill.file.reach);
+        let (wanted, reach) = (&self.series.drill.file.trigger, &self.series.drill.file.reach);
         let cases = match self.library.cases(at, is_chosen) {
             Ok(cases) => cases,
             Err(NoCase::Skipped(why)) if !is_chosen => {
-                self.set.skipped.push((subject(given, None), why));
+                self.result.set.skipped.push((subject(given, None), why));
                 return Ok(());
             }
             Err(NoCase::Skipped(why) | NoCase::Unusable(why)) => {
-                self.set.add(
+                self.result.set.add(
                     subject(given, None),
                     DrillOutcome::of_failure(&located(given.shown(), &why)),
                 );
@@ -180,7 +209,7 @@ impl Series<'_, '_> {
         let mut has_swept = false;
         for case in cases.iter().filter(is_wanted) {
             if case.may_be_sweeper && has_swept {
-                self.set.skipped.push((
+                self.result.set.skipped.push((
                     subject(given, Some(case)),
                     "it ran after each job of another trigger".to_owned(),
                 ));
@@ -197,16 +226,17 @@ impl Series<'_, '_> {
     async fn trigger(&mut self, at: usize, case: &Case, has_others: bool) -> Result<bool, CommandError> {
         let given = &self.library.given[at];
         let Some((mut outcome, mut unreached)) = self.case(at, case, has_others).await? else {
-            self.set
+            self.result
+                .set
                 .skipped
                 .push((subject(given, Some(case)), n8n::ONLY_READS.to_owned()));
             return Ok(false);
         };
-        let is_whole = self.drill.only.is_empty() && case.reach.is_empty() && given.source.event.is_none();
-        let mut is_open = is_whole && outcome.verdict() != Verdict::Duplicate;
+        let is_whole = self.series.drill.only.is_empty() && case.reach.is_empty() && given.source.event.is_none();
+        let mut is_open = is_whole && (self.series.is_for_repair || outcome.verdict() != Verdict::Duplicate);
         unreached.sort_by_key(|(_, retries)| !retries);
         let mut tried = Vec::new();
-        while is_open && !self.is_stopped && tried.len() < MAX_BRANCHES {
+        while is_open && !self.result.is_stopped && tried.len() < MAX_BRANCHES {
             let Some((node, _)) = unreached.iter().find(|(node, _)| !tried.contains(node)) else {
                 break;
             };
@@ -219,16 +249,18 @@ impl Series<'_, '_> {
             // A branch that only a replaced guard leads to may be one that no event takes.
             if other.verdict() != Verdict::Inconclusive {
                 unreached.retain(|write| left.contains(write));
-                is_open = other.verdict() != Verdict::Duplicate;
-                self.set.add(subject(given, Some(&branch)), other);
+                is_open = self.series.is_for_repair || other.verdict() != Verdict::Duplicate;
+                self.result.set.add(subject(given, Some(&branch)), other);
             }
         }
-        if self.is_stopped && !tried.is_empty() {
-            self.set.add(subject(given, None), DrillOutcome::of_failure(NOT_TRIED));
+        if self.result.is_stopped && !tried.is_empty() {
+            self.result
+                .set
+                .add(subject(given, None), DrillOutcome::of_failure(NOT_TRIED));
         }
         outcome.leave_unreached(&unreached, is_whole);
         let has_swept = outcome.has_swept();
-        self.set.add(subject(given, Some(case)), outcome);
+        self.result.set.add(subject(given, Some(case)), outcome);
         Ok(has_swept)
     }
 
@@ -240,18 +272,18 @@ impl Series<'_, '_> {
                 Vec::new(),
             )))
         };
-        if self.is_stopped {
+        if self.result.is_stopped {
             return failed(NOT_TRIED);
         }
         if has_others || !case.reach.is_empty() {
             self.console.say(&subject(&self.library.given[at], Some(case)).title());
         }
-        let firewall = self.setup.firewall.as_deref();
+        let firewall = self.series.setup.firewall.as_deref();
         firewall.iter().for_each(|firewall| firewall.forget_blocked());
         let prepared = tokio::select! {
-            prepared = Workflow::prepare_case(Arc::clone(&self.n8n), self.library, case, self.server.client.clone()) => prepared,
+            prepared = Workflow::prepare_case(Arc::clone(&self.series.n8n), self.library, case, self.series.server.client.clone()) => prepared,
             () = self.signals.next() => {
-                self.is_stopped = true;
+                self.result.is_stopped = true;
                 return failed(NOT_TRIED);
             }
         };
@@ -267,13 +299,24 @@ impl Series<'_, '_> {
         for change in &workflow.changes {
             self.console.say(&format!("  {change}"));
         }
-        let options = (self.options)(Trigger::Workflow {
+        let options = (self.series.options)(Trigger::Workflow {
             event: workflow.event(),
             arguments: self.arguments_of(at, case, &workflow, has_others),
             workflow: Arc::clone(&workflow),
         });
-        let outcome = run_drill(&options, self.signals, self.console).await?;
-        self.is_stopped = options.stop.is_cancelled();
+        let mut outcome = run_drill(&options, self.signals, self.console).await?;
+        if !self.series.is_for_repair {
+            outcome.fix_command = self.fix_command(at, &workflow);
+        } else if outcome.error().is_none() {
+            let drilled = DrilledTrigger {
+                workflow: Arc::clone(&workflow),
+                outcome: outcome.clone(),
+            };
+            self.result
+                .triggers
+                .push((subject(&self.library.given[at], Some(case)), drilled));
+        }
+        self.result.is_stopped = options.stop.is_cancelled();
         // If n8n has failed, the next workflow starts it again.
         drop(workflow.end().await);
         let unreached = if outcome.error().is_some() {
@@ -286,6 +329,46 @@ impl Series<'_, '_> {
 
     /// Returns the arguments that name this drill and the files that it needs, and no others.
     fn arguments_of(&self, at: usize, case: &Case, workflow: &Workflow, has_others: bool) -> String {
+        let (files, chosen) = self.files_of(at, workflow);
+        let flags = [
+            ("--workflow", chosen),
+            ("--trigger", has_others.then_some(case.trigger.as_str())),
+            ("--reach", case.reach.first().map(String::as_str)),
+        ];
+        let flags = flags
+            .into_iter()
+            .filter_map(|(flag, value)| Some(format!("{flag} {}", quoted(value?))));
+        let words = files
+            .iter()
+            .map(|file| quoted(file))
+            .chain(flags)
+            .chain(self.series.arguments.iter().cloned());
+        words.collect::<Vec<_>>().join(" ")
+    }
+
+    /// Returns the command that repairs a workflow, with the arguments that it shares with a drill.
+    fn fix_command(&self, at: usize, workflow: &Workflow) -> String {
+        let (files, chosen) = self.files_of(at, workflow);
+        if files.contains(&STDIN) {
+            return String::new();
+        }
+        let shared = self
+            .series
+            .arguments
+            .iter()
+            .filter(|argument| !argument.starts_with("--sweep") && *argument != "--no-mending");
+        let words = files
+            .iter()
+            .map(|file| quoted(file))
+            .chain(chosen.map(|name| format!("--workflow {}", quoted(name))));
+        format!(
+            "ackdrop fix {}",
+            words.chain(shared.cloned()).collect::<Vec<_>>().join(" ")
+        )
+    }
+
+    /// Returns the files that a drill needs, its own first, and the name of its workflow if they have several.
+    fn files_of(&self, at: usize, workflow: &Workflow) -> (Vec<&str>, Option<&str>) {
         let all = &self.library.given;
         let mut files: Vec<&str> = Vec::new();
         for given in workflow
@@ -304,19 +387,6 @@ impl Series<'_, '_> {
                 == 1
         };
         let chosen = all[at].selectors().find(is_unique).filter(|_| named().count() > 1);
-        let flags = [
-            ("--workflow", chosen),
-            ("--trigger", has_others.then_some(case.trigger.as_str())),
-            ("--reach", case.reach.first().map(String::as_str)),
-        ];
-        let flags = flags
-            .into_iter()
-            .filter_map(|(flag, value)| Some(format!("{flag} {}", quoted(value?))));
-        let words = files
-            .iter()
-            .map(|file| quoted(file))
-            .chain(flags)
-            .chain(self.arguments.iter().cloned());
-        words.collect::<Vec<_>>().join(" ")
+        (files, chosen)
     }
 }

@@ -5,6 +5,7 @@ mod cases;
 mod html;
 mod json;
 mod markdown;
+mod repair;
 pub(crate) mod set;
 pub(super) mod summary;
 mod table;
@@ -16,6 +17,7 @@ pub(crate) use self::cases::test_cases;
 pub(crate) use self::html::html;
 pub(crate) use self::json::json;
 pub(crate) use self::markdown::markdown;
+pub(crate) use self::repair::{RepairReport, RepairResult};
 pub(crate) use self::summary::note;
 pub(crate) use self::text::text;
 

@@ -132,12 +132,7 @@ pub(crate) fn html(set: &DrillSet) -> String {
             "<li><a href=\"#w{number}\"><strong>{sign} {name}</strong></a>{}</li>",
             escaped(&line(subject, outcome))
         );
-        // Users' text has no quotation marks left, so these are the report's own links.
-        let own = main(outcome)
-            .replace(" href=\"#", &format!(" href=\"#w{number}-"))
-            .replace(" id=\"", &format!(" id=\"w{number}-"));
-        let own = own.replacen("<h1>", &format!("<h2 class=\"name\">{name}</h2>\n<h1>"), 1);
-        let _ = writeln!(reports, "<div class=\"workflow\" id=\"w{number}\">\n{own}</div>");
+        reports += &section(&format!("w{number}"), &subject.title(), outcome);
     }
     page += "</ul>\n";
     for (subject, why) in &set.skipped {
@@ -149,6 +144,16 @@ pub(crate) fn html(set: &DrillSet) -> String {
         );
     }
     document(&title, &today(), &format!("{page}</main>\n{reports}"))
+}
+
+/// Returns the report of one drill as a part of a page.
+pub(super) fn section(id: &str, title: &str, outcome: &DrillOutcome) -> String {
+    // Users' text has no quotation marks left, so these are the report's own links.
+    let own = main(outcome)
+        .replace(" href=\"#", &format!(" href=\"#{id}-"))
+        .replace(" id=\"", &format!(" id=\"{id}-"));
+    let own = own.replacen("<h1>", &format!("<h2 class=\"name\">{}</h2>\n<h1>", escaped(title)), 1);
+    format!("<div class=\"workflow\" id=\"{id}\">\n{own}</div>\n")
 }
 
 /// Draws the worst drill. A set without any proves nothing.

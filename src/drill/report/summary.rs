@@ -7,6 +7,7 @@ use crate::drill::names::{CallName, and, counted, distinct, times};
 use crate::drill::network;
 use crate::drill::options::duration_text;
 use crate::drill::outcome::{DrillOutcome, ScenarioResult};
+use crate::drill::repeats::repeated_writes;
 use crate::drill::run::Trouble;
 use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
 use crate::drill::unmodelled::OpenCalls;
@@ -108,6 +109,10 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
     let has_run = !outcome.names.is_empty();
     let when = |is_true: bool, text: &str| if is_true { text.to_owned() } else { String::new() };
     let all = [
+        (
+            "Repair",
+            when(!repeated_writes(outcome).is_empty(), &outcome.fix_command),
+        ),
         ("Review", when(reviews > 0, &review)),
         (
             "Not in the baseline",
@@ -163,7 +168,7 @@ fn idle_sweeper(outcome: &DrillOutcome) -> Option<String> {
     let names: Vec<_> = outcome
         .insight
         .as_ref()?
-        .sweepers()
+        .own_sweepers()
         .map(|name| format!("\"{}\"", printable(name)))
         .collect();
     (!names.is_empty() && !outcome.has_swept()).then(|| {

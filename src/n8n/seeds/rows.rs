@@ -7,6 +7,7 @@ use time::format_description::well_known::Rfc3339;
 use time::{Duration, OffsetDateTime};
 
 use super::{Row, Subject};
+use crate::n8n::claims::uses_claims;
 use crate::n8n::event::{compared, complete};
 use crate::n8n::flow::{Flow, list, name, service, text};
 use crate::n8n::reading::{Hint, Step, put};
@@ -74,9 +75,10 @@ pub(in crate::n8n) fn expressions(node: &Value) -> Vec<(Vec<String>, String)> {
         }
     }
     let (parameters, mut found) = (&node["parameters"], Vec::new());
-    if !SERVICES
-        .iter()
-        .any(|known| node["type"] == format!("n8n-nodes-base.{known}"))
+    if uses_claims(node)
+        || !SERVICES
+            .iter()
+            .any(|known| node["type"] == format!("n8n-nodes-base.{known}"))
     {
         return found;
     }

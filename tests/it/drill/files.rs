@@ -12,6 +12,10 @@ const ALL_READ: &str = "`../2` is no version of n8n";
 
 /// Runs a drill that cannot run, in a folder with these files, and returns what it says.
 fn said(arguments: &[&str], files: &[(&str, &[u8])], input: &[u8]) -> String {
+    said_by("drill", arguments, files, input)
+}
+
+fn said_by(subcommand: &str, arguments: &[&str], files: &[(&str, &[u8])], input: &[u8]) -> String {
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir(folder.path().join("empty")).unwrap();
     for (name, content) in files {
@@ -19,7 +23,7 @@ fn said(arguments: &[&str], files: &[(&str, &[u8])], input: &[u8]) -> String {
     }
     let mut command = Command::new(env!("CARGO_BIN_EXE_ackdrop"));
     command
-        .arg("drill")
+        .arg(subcommand)
         .args(arguments)
         .current_dir(&folder)
         .env("XDG_CACHE_HOME", folder.path());
@@ -242,4 +246,36 @@ exit 1"#;
         said.contains("  400 of at most ") && said.contains("npm ci with 1 locked n8n"),
         "{said}"
     );
+}
+
+#[test]
+fn a_repair_rejects_wrong_arguments_before_it_starts() {
+    let two = format!("[{WORKFLOW}, {}]", WORKFLOW.replace("Grüße", "Other"));
+    let files: [(&str, &[u8]); 3] = [
+        ("a.json", WORKFLOW.as_bytes()),
+        ("two.json", two.as_bytes()),
+        ("cut.json", b"{"),
+    ];
+    for (arguments, why) in [
+        (&["a.json"][..], ALL_READ),
+        (&["two.json", "--workflow", "Other"], ALL_READ),
+        (
+            &["a.json", "-o", "./a.json"],
+            "--output must name a file that this command does not use",
+        ),
+        (&["a.json", "--html", "a.fixed.json"], "--html must name"),
+        (&["a.json", "-o", "nowhere/b.json"], "there is no folder nowhere"),
+        (
+            &["a.json", "--id", "{{ $execution.id }}"],
+            "$execution differs when the event comes again",
+        ),
+        (&["a.json", "--store", "postgres"], "--credentials"),
+        (&["two.json"], "choose one with --workflow"),
+        (&["cut.json"], "cut.json: no JSON"),
+        (&["empty"], "one n8n workflow file"),
+        (&["-"], "one n8n workflow file"),
+    ] {
+        let said = said_by("fix", &[arguments, &NO_N8N].concat(), &files, b"");
+        assert!(said.contains(why), "{arguments:?}: {said}");
+    }
 }

@@ -1,0 +1,276 @@
+//! `ackdrop fix`: drills a workflow file, repairs it, and proves the repair.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::path::Path;
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use super::arguments::{Drill, Target};
+use super::file::{Inputs, usage};
+use super::fix_arguments::Fix;
+use super::server::UsedServer;
+use super::workflows::{Series, SeriesResult};
+use crate::cli::serve::Signals;
+use crate::cli::{CommandError, CommandOutcome, Console};
+use crate::drill::report::{RepairReport, RepairResult};
+use crate::drill::{Differences, Verdict, quoted, repeated_writes};
+use crate::input::STDIN;
+use crate::n8n::{GivenWorkflow, Library, Repair, RepairError, RepairOptions, Store, UnclearId};
+use crate::terminal::printable;
+
+/// How often a workflow is repaired and drilled. One repair may uncover the next duplicate.
+const MAX_ROUNDS: usize = 3;
+/// The most fields that are offered for `--id`.
+const MAX_CANDIDATES: usize = 8;
+
+fn stopped() -> CommandError {
+    CommandError::Usage("stopped; nothing was written".to_owned())
+}
+
+impl Fix {
+    pub(super) async fn run(&self, drill: &Drill, console: &mut Console<'_>) -> Result<CommandOutcome, CommandError> {
+        if self.file == STDIN || !matches!(drill.drilled()?, Target::File(file) if !Path::new(file).is_dir()) {
+            return Err(CommandError::Usage(
+                "`ackdrop fix` takes the name of one n8n workflow file".to_owned(),
+            ));
+        }
+        let output = self.checked_output()?;
+        let mut signals = Signals::new()?;
+        // A proof needs mocks that can be reset and seeded, so a server that the environment names is not used.
+        let env = BTreeMap::new();
+        let console = &mut Console {
+            out: console.out,
+            err: console.err,
+            input: console.input,
+            env: &env,
+            color: console.color,
+        };
+        let server = UsedServer::find(drill, Target::File(&self.file), console).await?;
+        let result = self.repair(drill, &server, &output, &mut signals, console).await;
+        server.stop().await;
+        let (mut report, file) = result?;
+        if matches!(report.result(), RepairResult::Repaired | RepairResult::Partial) {
+            super::output::write(output.as_ref(), &file)?;
+            report.output = Some(output);
+        }
+        match self.json {
+            true => writeln!(console.out, "{}", report.json())?,
+            false => write!(console.out, "{}", report.text(console.color))?,
+        }
+        if let Some(page) = &self.html {
+            super::output::write(page, &report.html())?;
+            writeln!(console.err, "Report:  {}", page.display())?;
+        }
+        console.out.flush()?;
+        match report.result() {
+            RepairResult::Repaired | RepairResult::Unchanged => Ok(CommandOutcome::Success),
+            RepairResult::Inconclusive => Err(CommandError::Usage("the drill is inconclusive".to_owned())),
+            _ => Ok(CommandOutcome::Failure),
+        }
+    }
+
+    /// Returns the report, and the text of the repaired file.
+    async fn repair(
+        &self,
+        drill: &Drill,
+        server: &UsedServer,
+        output: &str,
+        signals: &mut Signals,
+        console: &mut Console<'_>,
+    ) -> Result<(RepairReport, String), CommandError> {
+        let target = Target::File(&self.file);
+        let Inputs {
+            mut given,
+            selected,
+            arguments,
+            ..
+        } = drill.inputs(server, console)?;
+        let (at, text) = (self.chosen(&given, &selected)?, console.read(&self.file)?);
+        let options = RepairOptions {
+            id: self.id.clone(),
+            store: self.store(&given[at])?,
+        };
+        self.id.iter().for_each(|id| given[at].expect_fields(id));
+        let setup = server.process_setup(drill, target, console).await?;
+        let n8n = tokio::select! {
+            n8n = drill.start_n8n(&given, &setup, console) => Arc::new(n8n?),
+            () = signals.next() => return Err(stopped()),
+        };
+        let series = Series {
+            drill,
+            server,
+            setup: &setup,
+            options: &|trigger| drill.options(target, server, &setup, &(None, None), trigger),
+            n8n: Arc::clone(&n8n),
+            arguments,
+            is_for_repair: true,
+        };
+        let original = n8n.library(given.clone());
+        let before = drilled(&series, &original, at, signals, console).await?;
+        let mut repeated: Vec<_> = before
+            .set
+            .drills()
+            .iter()
+            .flat_map(|(_, outcome)| repeated_writes(outcome))
+            .collect();
+        let (mut stubborn, mut last) = (BTreeSet::new(), None::<(Repair, SeriesResult)>);
+        for _ in 0..MAX_ROUNDS {
+            let repair = original
+                .repair(at, &repeated, &stubborn, &options)
+                .map_err(|error| self.cannot_repair(error))?;
+            if repair.steps.is_empty() || last.as_ref().is_some_and(|(last, _)| last.workflow == repair.workflow) {
+                break;
+            }
+            console.say("Drilling the repaired workflow…");
+            let mut given = given.clone();
+            given[at].replace(output, &repair.workflow);
+            let after = drilled(&series, &n8n.library(given), at, signals, console).await?;
+            let left: Vec<_> = after
+                .set
+                .drills()
+                .iter()
+                .flat_map(|(_, outcome)| repeated_writes(outcome))
+                .collect();
+            // Without its retries, a node that goes on after an error loses work unnoticed.
+            let is_lost = after.set.verdict() == Verdict::Lost;
+            let again = repeated
+                .iter()
+                .filter(|known| is_lost || left.iter().any(|one| one.site == known.site));
+            stubborn.extend(again.map(|known| known.site.node.clone()));
+            repeated.extend(left);
+            last = Some((repair, after));
+        }
+        let Some((repair, after)) = last else {
+            return Ok((
+                RepairReport {
+                    before: before.set,
+                    after: None,
+                    steps: Vec::new(),
+                    output: None,
+                    notes: Vec::new(),
+                },
+                String::new(),
+            ));
+        };
+        console.say("Comparing it with the original…");
+        let differences = tokio::select! {
+            differences = compare(server, &before, &after) => differences?,
+            () = signals.next() => return Err(stopped()),
+        };
+        let file = given[at].file_with(&text, &repair.workflow);
+        let mut notes = repair.notes;
+        notes.extend((!self.skip.is_empty()).then(|| "The proof lacks the scenarios of --skip.".to_owned()));
+        Ok((
+            RepairReport {
+                before: before.set,
+                after: Some((after.set, differences)),
+                steps: repair.steps,
+                output: None,
+                notes,
+            },
+            file,
+        ))
+    }
+
+    /// Returns the position of the workflow to repair, which must be in the first file.
+    fn chosen(&self, given: &[GivenWorkflow], selected: &[usize]) -> Result<usize, CommandError> {
+        let own: Vec<_> = selected
+            .iter()
+            .copied()
+            .filter(|at| given[*at].file == self.file)
+            .collect();
+        let file = printable(&self.file);
+        match own[..] {
+            [at] => given[at]
+                .defect
+                .as_ref()
+                .map_or(Ok(at), |defect| Err(CommandError::Usage(format!("{file}: {defect}")))),
+            [] => Err(CommandError::Usage(format!(
+                "{file}: the workflow to repair must be in the first file"
+            ))),
+            _ => Err(CommandError::Usage(format!(
+                "{file}: it has {} workflows; choose one with --workflow NAME",
+                own.len()
+            ))),
+        }
+    }
+
+    fn store(&self, given: &GivenWorkflow) -> Result<Store, CommandError> {
+        if self.store == "data-table" {
+            return Ok(Store::DataTable);
+        }
+        let credential = given
+            .source
+            .credentials
+            .iter()
+            .find(|credential| credential["type"] == "postgres");
+        let why = "--store postgres needs a test database for the proof: give its credential with --credentials FILE";
+        let credential = credential.ok_or_else(|| CommandError::Usage(why.to_owned()))?;
+        // The test database is not the one for production, if the workflow names any.
+        let named = ["id", "name"]
+            .into_iter()
+            .filter_map(|field| Some((field, credential.get(field)?.clone())));
+        Ok(Store::Postgres(
+            given
+                .credential("postgres")
+                .cloned()
+                .unwrap_or_else(|| json!(named.collect::<Value>())),
+        ))
+    }
+
+    fn cannot_repair(&self, error: RepairError) -> CommandError {
+        let why = match error {
+            RepairError::NoSelfCalls => {
+                "claims need a workflow that may call itself. In its settings, let \"This workflow can be called by\" include it".to_owned()
+            }
+            RepairError::UnclearId(UnclearId { trigger, candidates }) => {
+                let mut text = format!(
+                    "it is unclear what identifies one event of \"{}\", and a wrong id would swallow real events.\n\
+                     Name a value that is the same when an event comes again, and differs for any other event.",
+                    printable(&trigger)
+                );
+                text += if candidates.is_empty() { " For example:\n  --id '$json.body.id'" } else { " The workflow reads:" };
+                for candidate in candidates.iter().take(MAX_CANDIDATES) {
+                    let _ = write!(text, "\n  --id {}", quoted(&printable(candidate)));
+                }
+                text
+            }
+        };
+        CommandError::Usage(format!("{}: {why}", printable(&self.file)))
+    }
+}
+
+async fn drilled(
+    series: &Series<'_>,
+    library: &Library,
+    at: usize,
+    signals: &mut Signals,
+    console: &mut Console<'_>,
+) -> Result<SeriesResult, CommandError> {
+    let result = series.run(library, &[at], true, signals, console).await?;
+    if result.is_stopped { Err(stopped()) } else { Ok(result) }
+}
+
+/// Compares each drilled trigger and branch of the original with that of the repaired workflow.
+async fn compare(
+    server: &UsedServer,
+    before: &SeriesResult,
+    after: &SeriesResult,
+) -> Result<Differences, CommandError> {
+    let mut differences = Differences::default();
+    for (subject, old) in &before.triggers {
+        match after
+            .triggers
+            .iter()
+            .find(|(other, _)| (&other.trigger, &other.reach) == (&subject.trigger, &subject.reach))
+        {
+            Some((_, new)) => differences.add(&server.client, old, new).await.map_err(usage)?,
+            None => differences
+                .fault_free
+                .push(format!("{} no longer runs to its end.", subject.title())),
+        }
+    }
+    Ok(differences)
+}

@@ -1,0 +1,179 @@
+//! The three nodes beside a write: one claims the job, one routes its items, and one records the outcome.
+
+use serde_json::{Value, json};
+
+use super::canvas::{Canvas, STEP, literal, node, reference};
+use super::event_id::EventIds;
+use crate::n8n::claims::{FIELD, is_claim_node};
+use crate::n8n::flow::{Flow, continues, kind, name, service};
+
+/// Whether an item is what a node gives for its error, by n8n's own rule.
+const IS_ERROR: &str =
+    "!!$json.error && Object.keys($json).every(key => ['error', 'message', 'details'].includes(key))";
+
+/// A write that gets a claim.
+#[derive(Debug)]
+pub(super) struct Claim {
+    pub(super) write: String,
+    /// The name that its jobs have. Two nodes that do the same job share it.
+    pub(super) job: String,
+    pub(super) ids: EventIds,
+}
+
+impl Claim {
+    pub(super) fn add_to(&self, canvas: &mut Canvas) {
+        let (write, flow) = (self.write.as_str(), Flow::new("", &canvas.json));
+        let [claim, route, record] =
+            ["Claim", "Route", "Record"].map(|verb| canvas.free_name(&format!("{verb} {write}")));
+        let own = canvas.node(write).clone();
+        let on_error = match own["onError"].as_str() {
+            Some("continueErrorOutput") => "continueErrorOutput",
+            _ if continues(&own) => "continueRegularOutput",
+            _ => "stopWorkflow",
+        };
+        let next: Vec<String> = flow
+            .outputs(write)
+            .into_iter()
+            .take(1)
+            .flatten()
+            .map(str::to_owned)
+            .collect();
+        // After a repeat, the write has not run, and its result comes from the claim.
+        let is_reader = |reader: &str| {
+            reader != write
+                && next.iter().any(|next| flow.from(next).contains(reader))
+                && !flow.node(reader).is_some_and(is_claim_node)
+        };
+        canvas.replace_references(write, &record, is_reader);
+
+        let (x, y) = canvas.position(write);
+        canvas.make_room((x, y), 3, &next);
+        canvas.add(call(&claim, &self.claim_fields()), (x, y));
+        canvas.add(router(&route), (x + STEP, y));
+        canvas.add(
+            call(&record, &self.record_fields(&own, &claim, &route, on_error)),
+            (x + 3 * STEP, y),
+        );
+        canvas.edit(write, |node| {
+            // It leaves room for the connection that passes it.
+            node["position"] = json!([x + 2 * STEP, y - 96]);
+            // A failed item must not keep the others from being tried and recorded. A model's node knows no single items.
+            if on_error == "stopWorkflow" && !kind(node).contains("langchain") {
+                node["onError"] = json!("continueRegularOutput");
+            }
+        });
+        canvas.redirect(write, &claim, |_, _| true);
+        canvas.hand_over(write, &record);
+        canvas.chain(&[&claim, &route, write, &record]);
+        canvas.connect(&route, 1, &record, 0);
+        if on_error == "continueErrorOutput" {
+            canvas.connect(write, 1, &record, 0);
+        }
+        // A row in review must not hold up the rows behind it.
+        if let Some(batches) = innermost_loop(&flow, write).filter(|_| self.ids.are_per_item()) {
+            canvas.connect(&route, 2, batches, 0);
+        }
+    }
+
+    fn claim_fields(&self) -> Vec<(&'static str, String)> {
+        let mut fields = vec![
+            ("step", literal("claim")),
+            ("write", literal(&self.job)),
+            ("id", self.ids.expression()),
+        ];
+        // One event may pass the node several times, as in a loop. A row has its own id, whichever round it comes in.
+        fields.extend((!self.ids.are_per_item()).then(|| ("round", "$runIndex".to_owned())));
+        fields.push(("run", "$runIndex".to_owned()));
+        fields
+    }
+
+    fn record_fields(&self, write: &Value, claim: &str, route: &str, on_error: &str) -> Vec<(&'static str, String)> {
+        let sent = format!("{}.all(0)", reference(route));
+        let mut failed = vec![
+            if on_error == "continueErrorOutput" {
+                "$prevNode.outputIndex === 1"
+            } else {
+                IS_ERROR
+            }
+            .to_owned(),
+        ];
+        // A node that fails as a whole passes its input on as if it had succeeded. These two catch their errors, and may return their input.
+        if !matches!(service(write), "httpRequest" | "googleSheets" | "executeWorkflow")
+            && !kind(write).contains("langchain")
+        {
+            failed.push(format!(
+                "JSON.stringify($json) === JSON.stringify({sent}[$itemIndex]?.json)"
+            ));
+        }
+        vec![
+            ("step", literal("record")),
+            ("write", literal(&self.job)),
+            ("run", format!("$node[{}].runIndex", literal(claim))),
+            ("onError", literal(on_error)),
+            ("failed", failed.join("\n    || ")),
+            (
+                "sent",
+                format!("$itemIndex ? null : {sent}.map(item => item.pairedItem.item)"),
+            ),
+            (
+                "from",
+                "$($prevNode.name).all($prevNode.outputIndex)[$itemIndex].pairedItem".to_owned(),
+            ),
+        ]
+    }
+}
+
+/// Returns the Loop Over Items whose body has a node.
+fn innermost_loop<'f>(flow: &'f Flow, write: &str) -> Option<&'f str> {
+    let loops = flow
+        .nodes
+        .iter()
+        .filter(|node| service(node) == "splitInBatches")
+        .map(name);
+    let around: Vec<_> = loops.filter(|batches| flow.leads(write, batches)).collect();
+    flow.upstream(write).into_iter().find(|node| around.contains(node))
+}
+
+/// Returns a node that calls the claim logic of its own workflow.
+fn call(name: &str, fields: &[(&str, String)]) -> Value {
+    let fields: Vec<_> = fields
+        .iter()
+        .map(|(name, value)| format!("  {name}: {value},\n"))
+        .collect();
+    let value = format!(
+        "={{{{ {{\n{}  execution: $execution.id,\n  item: $json\n}} }}}}",
+        fields.concat()
+    );
+    let schema = json!({
+        "id": FIELD, "displayName": FIELD, "required": false, "defaultMatch": false, "display": true, "canBeUsedToMatch": true,
+        "type": "object", "removed": false,
+    });
+    let parameters = json!({
+        "workflowId": {"__rl": true, "mode": "id", "value": "={{ $workflow.id }}"},
+        "workflowInputs": {
+            "mappingMode": "defineBelow", "value": {FIELD: value}, "matchingColumns": [], "schema": [schema],
+            "attemptToConvertTypes": false, "convertFieldsToString": false,
+        },
+        "options": {},
+    });
+    node(name, "executeWorkflow", 1.2, &parameters)
+}
+
+/// Returns the conditions of an If, a Filter or a Switch's rule that a text equals another.
+pub(super) fn equals(expression: &str, text: &str) -> Value {
+    json!({
+        "options": {"caseSensitive": true, "leftValue": "", "typeValidation": "strict", "version": 2},
+        "conditions": [{
+            "id": text, "leftValue": format!("={{{{ {expression} }}}}"), "rightValue": text,
+            "operator": {"type": "string", "operation": "equals"},
+        }],
+        "combinator": "and",
+    })
+}
+
+fn router(name: &str) -> Value {
+    let state = format!("$json.{FIELD}?.state ?? 'new'");
+    let rules = ["new", "done", "unfinished"]
+        .map(|key| json!({"conditions": equals(&state, key), "renameOutput": true, "outputKey": key}));
+    node(name, "switch", 3.2, &json!({"rules": {"values": rules}, "options": {}}))
+}

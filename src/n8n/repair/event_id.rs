@@ -1,0 +1,368 @@
+//! The id by which a repair knows an event again. A wrong one swallows real events, so only a clear one is chosen unasked.
+
+use serde_json::Value;
+
+use super::canvas::{literal, reference};
+use crate::n8n::event::read_paths;
+use crate::n8n::flow::{list, name, service, text};
+use crate::n8n::plan::Origin;
+use crate::n8n::reading::Step;
+use crate::n8n::store::{Guards, access, uses_server};
+use crate::n8n::values::{is_id_word, words};
+
+/// What differs between two deliveries of one event.
+const UNSTABLE: [&str; 11] = [
+    "$execution",
+    "$now",
+    "$today",
+    "Date.now",
+    "new Date()",
+    "DateTime.now",
+    "DateTime.local",
+    "random",
+    "randomItem",
+    "$runIndex",
+    "submittedAt",
+];
+/// The things of which one event has its own. A customer, a chat or a product is in many events.
+const EVENT_WORDS: [&str; 16] = [
+    "event",
+    "order",
+    "invoice",
+    "idempotency",
+    "delivery",
+    "request",
+    "message",
+    "payment",
+    "transaction",
+    "submission",
+    "booking",
+    "charge",
+    "receipt",
+    "reference",
+    "update",
+    "webhook",
+];
+/// The fields that tell several events about one thing apart.
+const KIND_WORDS: [&str; 6] = ["status", "state", "type", "event", "action", "topic"];
+
+/// The expression of `--id`, as JavaScript.
+#[derive(Clone, Debug)]
+pub(crate) struct GivenId(String);
+
+impl std::str::FromStr for GivenId {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let text = text.trim().trim_start_matches('=').trim();
+        let mut parts = Vec::new();
+        let mut rest = text;
+        while let Some((before, after)) = rest.split_once("{{") {
+            let (inner, after) = after.split_once("}}").ok_or("a {{ has no }}")?;
+            parts.extend((!before.is_empty()).then(|| literal(before)));
+            parts.push(inner.trim().to_owned());
+            rest = after;
+        }
+        let is_path =
+            text.starts_with(char::is_alphabetic) && text.chars().all(|c| c.is_alphanumeric() || "._".contains(c));
+        let script = match &parts[..] {
+            [] if is_path => format!("$json.{text}"),
+            [] => text.to_owned(),
+            [only] if rest.is_empty() => only.clone(),
+            _ => format!("[{}, {}].map(String).join('')", parts.join(", "), literal(rest)),
+        };
+        let allowed = "write an expression for a field of the event, such as '$json.body.order_id', in single quotes";
+        match UNSTABLE.iter().find(|word| script.contains(*word)) {
+            Some(word) => Err(format!("{word} differs when the event comes again; {allowed}")),
+            None if script.is_empty() || script.starts_with('.') || script.contains("}}") => Err(allowed.to_owned()),
+            None => Ok(Self(script)),
+        }
+    }
+}
+
+impl GivenId {
+    pub(crate) fn script(&self) -> &str {
+        &self.0
+    }
+
+    /// Returns it with a node's item in the place of `$json`.
+    fn at(&self, item: &str) -> String {
+        self.0.replace("$json", &format!("{item}.json"))
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct EventId {
+    pub(super) trigger: String,
+    /// The node whose item has it.
+    pub(super) source: String,
+    pub(super) expression: String,
+    /// Whether one execution handles several events, such as the rows of a sheet.
+    pub(super) is_per_item: bool,
+}
+
+/// Why there is no id.
+#[derive(Clone, Debug)]
+pub(crate) struct UnclearId {
+    pub(crate) trigger: String,
+    /// Values for `--id`.
+    pub(crate) candidates: Vec<String>,
+}
+
+/// The ids at one write, one for each trigger.
+#[derive(Clone, Debug)]
+pub(super) struct EventIds {
+    pub(super) all: Vec<EventId>,
+    /// Whether several triggers lead to the write.
+    pub(super) is_shared: bool,
+}
+
+impl EventIds {
+    /// Returns the JavaScript for the id. It gives `false` behind a trigger that has none.
+    pub(super) fn expression(&self) -> String {
+        if let ([only], false) = (&self.all[..], self.is_shared) {
+            return only.expression.clone();
+        }
+        let cases = self
+            .all
+            .iter()
+            .map(|id| format!("{}.isExecuted ? {}", reference(&id.trigger), id.expression));
+        cases.chain(["false".to_owned()]).collect::<Vec<_>>().join(" : ")
+    }
+
+    pub(super) fn are_per_item(&self) -> bool {
+        self.all.iter().all(|id| id.is_per_item)
+    }
+}
+
+/// Finds the id of the events of a trigger at a write.
+pub(super) fn find(
+    guards: Guards<'_>,
+    (trigger, origin): (&str, Origin),
+    write: &str,
+    given: Option<&GivenId>,
+) -> Result<EventId, UnclearId> {
+    let has_no_event = origin == Origin::Clock
+        || guards
+            .flow
+            .node(trigger)
+            .is_some_and(|node| service(node) == "manualTrigger");
+    let is_per_item = has_no_event || origin == Origin::Poller;
+    let source = if has_no_event {
+        work_list(guards, trigger, write)
+    } else {
+        Some(trigger)
+    };
+    // Rows that nothing marks as done may be meant for each tick.
+    let is_once = !has_no_event || source.is_some_and(|list| guards.reads_state(list));
+    let unclear = |candidates| UnclearId {
+        trigger: trigger.to_owned(),
+        candidates,
+    };
+    // `first()` needs no pairing of items, which many scripts break.
+    let item = |source: &str| reference(source) + if is_per_item { ".item" } else { ".first()" };
+    let id = |source: &str, given: &GivenId| EventId {
+        trigger: trigger.to_owned(),
+        source: source.to_owned(),
+        expression: given.at(&item(source)),
+        is_per_item,
+    };
+    let Some(node) = source.and_then(|source| guards.flow.node(source)) else {
+        if let Some(given) = given.filter(|given| !given.0.contains("$json")) {
+            return Ok(id(trigger, given));
+        }
+        let of_node = |node: &str| {
+            let paths = read_paths(guards.flow, node)
+                .into_iter()
+                .filter(|path| names_something(path));
+            paths
+                .map(|path| format!("{}.json{}", item(node), accessor(&path)))
+                .collect::<Vec<_>>()
+        };
+        return Err(unclear(
+            guards.flow.upstream(write).into_iter().flat_map(of_node).collect(),
+        ));
+    };
+    if let Some(own) = given.cloned().or_else(|| usual(guards, node).filter(|_| is_once)) {
+        return Ok(id(name(node), &own));
+    }
+    let paths = read_paths(guards.flow, name(node));
+    let script = |path: &Vec<Step>| format!("$json{}", accessor(path));
+    let clear: Vec<_> = paths.iter().filter(|path| names_event(path)).collect();
+    let has_kinds = !is_per_item
+        && paths.iter().any(|path| {
+            last_words(path)
+                .last()
+                .is_some_and(|word| KIND_WORDS.contains(&word.as_str()))
+        });
+    match clear[..] {
+        [only] if is_once && (!has_kinds || last_words(only)[0] == "event") => {
+            Ok(id(name(node), &GivenId(script(only))))
+        }
+        _ => {
+            let mut candidates: Vec<_> = paths.iter().filter(|path| names_something(path)).collect();
+            if candidates.is_empty() {
+                candidates = paths
+                    .iter()
+                    .filter(|path| !UNSTABLE.iter().any(|word| script(path).contains(word)))
+                    .collect();
+            }
+            candidates.sort_by_key(|path| !names_event(path));
+            Err(unclear(candidates.into_iter().map(script).collect()))
+        }
+    }
+}
+
+/// Returns the id that a service gives to each of its events or records, or the column by which the workflow marks a row.
+fn usual(guards: Guards<'_>, node: &Value) -> Option<GivenId> {
+    let script = match service(node) {
+        "telegramTrigger" => "$json.update_id",
+        "slackTrigger" => "$json.channel + ':' + $json.ts",
+        "whatsAppTrigger" => "$json.messages?.[0]?.id ?? $json.statuses?.[0]?.id + $json.statuses?.[0]?.status",
+        "githubTrigger" => "$json.headers['x-github-delivery']",
+        "stripeTrigger"
+        | "gmailTrigger"
+        | "gmail"
+        | "microsoftOutlookTrigger"
+        | "microsoftOutlook"
+        | "airtable"
+        | "notion"
+        | "dataTable"
+        | "googleDrive"
+        | "googleCalendar" => "$json.id",
+        _ => {
+            let updates = guards
+                .writers(guards.flow.names().find(|own| *own == name(node))?)
+                .filter_map(|writer| guards.flow.node(writer));
+            let columns = updates.flat_map(|update| {
+                let filters = list(&update["parameters"]["filters"]["conditions"]).map(|one| text(&one["keyName"]));
+                list(&update["parameters"]["columns"]["matchingColumns"])
+                    .map(text)
+                    .chain(filters)
+            });
+            // The number of a row is another row's once one above it is deleted.
+            let path = columns
+                .filter(|column| column != "row_number")
+                .map(|column| vec![Step::Field(column)])
+                .find(|path| names_event(path))?;
+            return Some(GivenId(format!("$json{}", accessor(&path))));
+        }
+    };
+    Some(GivenId(script.to_owned()))
+}
+
+/// Returns the node that lists a schedule's work: the nearest before the write whose items the workflow marks, else the first that lists.
+fn work_list<'g>(guards: Guards<'g>, trigger: &str, write: &str) -> Option<&'g str> {
+    let lists = |node: &&str| {
+        guards.flow.node(node).is_some_and(|json| {
+            let (own, operation) = (access(guards.types, json), guards.types.text(json, "operation"));
+            let is_list = matches!(operation.as_str(), "read" | "getAll" | "search" | "list")
+                || uses_server(json)
+                || service(json) == "dataTable";
+            is_list && own.reads && guards.flow.leads(trigger, node) && !guards.is_log(node)
+        })
+    };
+    let all: Vec<_> = guards.flow.upstream(write).into_iter().filter(lists).collect();
+    all.iter()
+        .copied()
+        .find(|node| guards.reads_state(node))
+        .or(all.last().copied())
+}
+
+fn last_words(path: &[Step]) -> Vec<String> {
+    match path.last() {
+        Some(Step::Field(name)) => words(name),
+        _ => Vec::new(),
+    }
+}
+
+/// Returns whether a field is the id of anything.
+fn names_something(path: &[Step]) -> bool {
+    let words = last_words(path);
+    words.last().is_some_and(|word| is_id_word(word)) && words != ["row", "number"] && !path.contains(&Step::Element)
+}
+
+/// Returns whether a field is the id of something that one event has for itself: `order`, `invoice_id`, `payment.id`, or a bare `id`.
+fn names_event(path: &[Step]) -> bool {
+    let fields = path.iter().filter_map(|step| match step {
+        Step::Field(name) if !["body", "query", "headers", "fields"].contains(&name.as_str()) => Some(name),
+        _ => None,
+    });
+    let mut all: Vec<_> = fields.flat_map(|name| words(name)).collect();
+    all.pop_if(|word| !EVENT_WORDS.contains(&word.as_str()));
+    names_something(path) && all.last().is_none_or(|word| EVENT_WORDS.contains(&word.as_str()))
+}
+
+/// Writes a path as JavaScript.
+fn accessor(path: &[Step]) -> String {
+    let step = |step: &Step| match step {
+        Step::Field(name)
+            if name.starts_with(char::is_alphabetic) && name.chars().all(|c| c.is_alphanumeric() || c == '_') =>
+        {
+            format!(".{name}")
+        }
+        Step::Field(name) => format!("[{}]", literal(name)),
+        Step::Element => "[0]".to_owned(),
+    };
+    path.iter().map(step).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{GivenId, Step, names_event};
+
+    #[test]
+    fn only_a_field_that_one_event_has_for_itself_is_clear() {
+        let is_clear = |path: &str| {
+            names_event(
+                &path
+                    .split('.')
+                    .map(|name| Step::Field(name.to_owned()))
+                    .collect::<Vec<_>>(),
+            )
+        };
+        for path in [
+            "body.order",
+            "body.id",
+            "body.orderId",
+            "body.payment.id",
+            "headers.idempotency-key",
+            "Invoice Number",
+        ] {
+            assert!(is_clear(path), "{path}");
+        }
+        for path in [
+            "body.customer.id",
+            "body.user_id",
+            "body.chat.id",
+            "body.message",
+            "body.phone_number",
+            "row_number",
+            "body.api_key",
+        ] {
+            assert!(!is_clear(path), "{path}");
+        }
+    }
+
+    #[test]
+    fn an_id_may_be_written_in_each_usual_way_but_must_be_stable() {
+        let read = |text: &str| text.parse::<GivenId>().map(|id| id.at("E"));
+        for text in ["$json.body.a", "body.a", "{{ $json.body.a }}", "={{$json.body.a}}"] {
+            assert_eq!(read(text).unwrap(), "E.json.body.a", "{text}");
+        }
+        assert_eq!(
+            read("{{ $json.a }}-{{ $json.b }}").unwrap(),
+            "[E.json.a, '-', E.json.b, ''].map(String).join('')"
+        );
+        for text in [
+            "$execution.id",
+            "{{ $now }}",
+            "Math.random()",
+            "",
+            ".body.a",
+            "{{ $json.a",
+        ] {
+            assert!(read(text).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,361 @@
+//! Patches the owner's workflow so that the writes which a drill saw twice happen once. Nothing here runs n8n.
+//!
+//! This file chooses the smallest repair for each write. `event_id` finds what names an event. `in_place` adds a key or an upsert, and
+//! `retries` removes blind retries. `claim` puts three nodes beside a write, and `logic` adds what they share, with the nodes of `tables`.
+//! All edit the file through `canvas`.
+
+mod canvas;
+mod claim;
+mod event_id;
+mod in_place;
+mod logic;
+mod retries;
+mod tables;
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+use twox_hash::XxHash3_128;
+
+use self::canvas::{Canvas, literal};
+use self::claim::Claim;
+use self::event_id::{EventId, EventIds};
+pub(crate) use self::event_id::{GivenId, UnclearId};
+pub(crate) use self::tables::Store;
+use super::claims::{TABLE_PREFIX, is_route, uses_claims};
+use super::flow::{name, service};
+use super::plan::{Library, Origin};
+use super::store::{Guards, access};
+use crate::terminal::printable;
+
+/// A write that a drill saw twice.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct RepeatedWrite {
+    pub(crate) site: Site,
+    pub(crate) how: Repetition,
+    /// The header in which its provider enforces a key.
+    pub(crate) key_header: Option<String>,
+}
+
+/// Where a call is made. Each name is that of a node in the workflow that is repaired.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Site {
+    pub(crate) trigger: String,
+    /// The node behind the trigger: the write itself, or the caller of its sub-workflow.
+    pub(crate) node: String,
+    /// The write, unless it is in another workflow.
+    pub(crate) write: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Repetition {
+    /// By Retry On Fail of this node.
+    Retry(String),
+    /// The workflow leads back to the write after an error.
+    Loop,
+    /// Another execution makes the call again.
+    SecondRun,
+    /// A sweeper makes the call again, with a node of its own.
+    Sweeper(Site),
+}
+
+/// What the user has chosen.
+#[derive(Debug)]
+pub(crate) struct RepairOptions {
+    pub(crate) id: Option<GivenId>,
+    pub(crate) store: Store,
+}
+
+/// A patched workflow.
+#[derive(Debug)]
+pub(crate) struct Repair {
+    pub(crate) workflow: Value,
+    pub(crate) steps: Vec<RepairStep>,
+    /// What the owner must do besides.
+    pub(crate) notes: Vec<String>,
+}
+
+/// What was done about one node.
+#[derive(Clone, Debug)]
+pub(crate) struct RepairStep {
+    pub(crate) node: String,
+    /// `key`, `upsert`, `claim` or `no-retry`.
+    pub(crate) kind: &'static str,
+    pub(crate) text: String,
+}
+
+/// Why a workflow cannot be patched.
+#[derive(Debug)]
+pub(crate) enum RepairError {
+    UnclearId(UnclearId),
+    /// Its settings do not let it call itself.
+    NoSelfCalls,
+}
+
+struct Planner<'p> {
+    library: &'p Library,
+    guards: Guards<'p>,
+    options: &'p RepairOptions,
+    canvas: Canvas,
+    /// What sets its keys and its table apart from those of other workflows.
+    tag: String,
+    claims: Vec<Claim>,
+    steps: Vec<RepairStep>,
+}
+
+impl Library {
+    /// Repairs these writes of a workflow. Those at the nodes in `stubborn` get a claim, because a smaller repair was not enough.
+    pub(crate) fn repair(
+        &self,
+        workflow: usize,
+        repeated: &[RepeatedWrite],
+        stubborn: &BTreeSet<String>,
+        options: &RepairOptions,
+    ) -> Result<Repair, RepairError> {
+        let flow = self.flow(workflow);
+        let identity = json!([
+            flow.name,
+            flow.id,
+            flow.nodes
+                .iter()
+                .map(|node| [&node["name"], &node["id"]])
+                .collect::<Vec<_>>()
+        ]);
+        let mut planner = Planner {
+            library: self,
+            guards: Guards {
+                flow,
+                types: &self.types,
+            },
+            options,
+            canvas: Canvas {
+                json: (*flow.original).clone(),
+            },
+            tag: format!("{:032x}", XxHash3_128::oneshot(identity.to_string().as_bytes()))[..10].to_owned(),
+            claims: Vec::new(),
+            steps: Vec::new(),
+        };
+        let mut seen = Vec::new();
+        for one in repeated {
+            let place = (&one.site.node, &one.site.write);
+            if !seen.contains(&place) {
+                seen.push(place);
+                let own: Vec<_> = repeated
+                    .iter()
+                    .filter(|other| (&other.site.node, &other.site.write) == place)
+                    .collect();
+                planner
+                    .repair(&own, stubborn.contains(&one.site.node))
+                    .map_err(RepairError::UnclearId)?;
+            }
+        }
+        planner.finish()
+    }
+}
+
+impl Planner<'_> {
+    fn step(&mut self, node: &str, kind: &'static str, text: String) {
+        self.steps.push(RepairStep {
+            node: node.to_owned(),
+            kind,
+            text,
+        });
+    }
+
+    /// Chooses the repair for all duplicates of one write.
+    fn repair(&mut self, all: &[&RepeatedWrite], is_stubborn: bool) -> Result<(), UnclearId> {
+        let Site { node, write, .. } = &all[0].site;
+        let ids = self.ids(all.iter().map(|one| &one.site), self.options.id.as_ref());
+        let is_resent = all.iter().any(|one| matches!(one.how, Repetition::Sweeper(_)));
+        let is_own = write.as_ref() == Some(node) && !is_stubborn && !is_resent;
+        if let Some(ids) = ids.as_ref().ok().filter(|_| is_own)
+            && (self.add_key(node, all[0].key_header.as_deref(), ids) || self.upsert(node, ids))
+        {
+            return Ok(());
+        }
+        for one in all {
+            let text = match (&one.how, write) {
+                (Repetition::Retry(retrying), _) => {
+                    retries::turn_off(&mut self.canvas, retrying).map(|text| (retrying, text))
+                }
+                (Repetition::Loop, Some(write)) => {
+                    retries::cut_loop(&mut self.canvas, self.guards, write).map(|text| (write, text))
+                }
+                _ => None,
+            };
+            text.into_iter()
+                .for_each(|(node, text)| self.step(node, "no-retry", text));
+        }
+        let runs_again = is_resent || all.iter().any(|one| one.how == Repetition::SecondRun);
+        match ids {
+            Ok(ids) if runs_again || is_stubborn => self.claim(node, node, ids),
+            Err(unclear) if runs_again => return Err(unclear),
+            _ => {}
+        }
+        for one in all {
+            if let Repetition::Sweeper(sweeper) = &one.how {
+                // `--id` is for the event, and the sweeper has a row.
+                let ids = self.ids([sweeper].into_iter(), None);
+                ids.into_iter().for_each(|ids| self.claim(&sweeper.node, node, ids));
+            }
+        }
+        Ok(())
+    }
+
+    fn ids<'s>(&self, sites: impl Iterator<Item = &'s Site>, given: Option<&GivenId>) -> Result<EventIds, UnclearId> {
+        let (flow, mut all, mut is_shared) = (self.guards.flow, Vec::<EventId>::new(), false);
+        for Site { trigger, node, .. } in sites {
+            let origin = self.library.origin(flow.node(trigger).unwrap_or(&Value::Null));
+            let id = event_id::find(self.guards, (trigger, origin), node, given)?;
+            all.extend(Some(id).filter(|id| !all.contains(id)).into_iter().collect::<Vec<_>>());
+            let is_other = |other: &Value| {
+                self.guards.types.is_trigger(other) && name(other) != trigger && flow.leads(name(other), node)
+            };
+            is_shared |= flow.nodes.iter().any(is_other);
+        }
+        Ok(EventIds { all, is_shared })
+    }
+
+    /// Returns whether one event may reach a node as several items.
+    fn may_fan_out(&self, ids: &EventIds, write: &str) -> bool {
+        let flow = self.guards.flow;
+        let between = flow
+            .upstream(write)
+            .into_iter()
+            .filter(|node| ids.all.iter().any(|id| flow.leads(&id.source, node)));
+        between.filter_map(|node| flow.node(node)).any(|node| {
+            matches!(
+                service(node),
+                "splitOut" | "itemLists" | "code" | "function" | "merge" | "extractFromFile" | "executeWorkflow"
+            ) || access(self.guards.types, node).reads
+        })
+    }
+
+    fn add_key(&mut self, write: &str, header: Option<&str>, ids: &EventIds) -> bool {
+        // The position of a row's items changes as other rows are done.
+        let place = match ids.are_per_item() {
+            true if self.may_fan_out(ids, write) => return false,
+            true => "",
+            false => " + `:${$runIndex}:${$itemIndex}`",
+        };
+        let node: String = write.chars().filter(char::is_ascii_alphanumeric).take(30).collect();
+        let number = self
+            .guards
+            .flow
+            .names()
+            .position(|own| own == write)
+            .unwrap_or_default();
+        // An event without its id gets no key, and not that of all such events.
+        let key = format!(
+            "[{}].filter(id => id && !String(id).includes('undefined')).map(id => {} + encodeURIComponent(id){place})[0]",
+            ids.expression(),
+            literal(&format!("{}:{node}{number}:", self.tag)),
+        );
+        let own = self.canvas.node(write);
+        let Some((header, keyed)) = header.and_then(|header| Some((header, in_place::with_key(own, header, &key)?)))
+        else {
+            return false;
+        };
+        let kind = if own["type"] == keyed["type"] {
+            ""
+        } else {
+            "is an HTTP Request with the same credential, and "
+        };
+        self.canvas.edit(write, |node| *node = keyed);
+        self.step(
+            write,
+            "key",
+            format!("{kind}sends an {header} made from {}. Retry On Fail is on", shown(ids)),
+        );
+        true
+    }
+
+    fn upsert(&mut self, write: &str, ids: &EventIds) -> bool {
+        let ([id], false) = (&ids.all[..], ids.is_shared || self.may_fan_out(ids, write)) else {
+            return false;
+        };
+        let may_race = self
+            .guards
+            .flow
+            .node(&id.trigger)
+            .is_some_and(|node| self.library.origin(node) == Origin::Sender);
+        let Some((upsert, column)) = in_place::as_upsert(self.canvas.node(write), &id.expression, may_race) else {
+            return false;
+        };
+        self.canvas.edit(write, |node| *node = upsert);
+        self.step(
+            write,
+            "upsert",
+            format!("is an upsert that matches the column \"{}\"", printable(&column)),
+        );
+        true
+    }
+
+    fn claim(&mut self, write: &str, job: &str, ids: EventIds) {
+        let flow = self.guards.flow;
+        let has_claim = flow
+            .before(write)
+            .into_iter()
+            .filter_map(|node| flow.node(node))
+            .any(is_route);
+        if has_claim || self.claims.iter().any(|claim| claim.write == write) {
+            return;
+        }
+        if let Some(text) = retries::turn_off(&mut self.canvas, write) {
+            self.step(write, "no-retry", text);
+        }
+        self.step(
+            write,
+            "claim",
+            format!(
+                "runs only after a claim on {}. An unknown outcome goes to review",
+                shown(&ids)
+            ),
+        );
+        self.claims.push(Claim {
+            write: write.to_owned(),
+            job: job.to_owned(),
+            ids,
+        });
+    }
+
+    fn finish(mut self) -> Result<Repair, RepairError> {
+        if !self.claims.is_empty() {
+            let (settings, id) = (&self.canvas.json["settings"], &self.guards.flow.id);
+            let is_listed = settings["callerIds"]
+                .as_str()
+                .is_some_and(|ids| ids.split(',').any(|one| one.trim() == id));
+            if settings["callerPolicy"] == "none" || (settings["callerPolicy"] == "workflowsFromAList" && !is_listed) {
+                return Err(RepairError::NoSelfCalls);
+            }
+            self.claims.iter().for_each(|claim| claim.add_to(&mut self.canvas));
+            if !self.canvas.nodes().any(uses_claims) {
+                logic::add(
+                    &mut self.canvas,
+                    &self.options.store,
+                    &format!("{TABLE_PREFIX}{}", self.tag),
+                );
+            }
+        }
+        let has_handler = self.canvas.json["settings"]["errorWorkflow"]
+            .as_str()
+            .is_some_and(|id| !id.is_empty())
+            || self.canvas.nodes().any(|node| service(node) == "errorTrigger");
+        let needs_handler = !has_handler && self.steps.iter().any(|step| matches!(step.kind, "claim" | "no-retry"));
+        let note =
+            "A job that needs review fails an execution. Set an error workflow in n8n, so that a person is told.";
+        Ok(Repair {
+            workflow: self.canvas.json,
+            steps: self.steps,
+            notes: needs_handler.then(|| note.to_owned()).into_iter().collect(),
+        })
+    }
+}
+
+fn shown(ids: &EventIds) -> String {
+    ids.all
+        .iter()
+        .map(|id| printable(&id.expression))
+        .collect::<Vec<_>>()
+        .join(" or ")
+}

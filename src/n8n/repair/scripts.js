@@ -1,0 +1,103 @@
+// The Code nodes of the claim logic. Each gets the body of a function, with the names of nodes in the places of `{…}`.
+
+/** @typedef {any} Json */
+/** @typedef {{ json: Json, binary?: object, pairedItem?: number }} Item */
+/** @typedef {{ all: (output?: number) => Item[] }} Node */
+/** @typedef {(name: string) => Node} Nodes */
+
+/** @type {($: Nodes) => Item[]} */
+export function listJobs($) {
+  // A job is all that one node writes for one event. `items` are the positions of its items.
+  /** @type {Map<string, { job: string, holder: string, items: number[] }>} */
+  const jobs = new Map();
+  $('{calls}').all(0).forEach(({ json: { ackdrop: call } }, index) => {
+    // A trigger for which no id was chosen runs without a claim.
+    if (call.id === false) return;
+    const id = typeof call.id === 'object' && call.id ? JSON.stringify(call.id) : String(call.id ?? '');
+    if (id === '' || /\bundefined\b/.test(id)) {
+      throw new Error(`This event has no id, so "${call.write}" was not run`);
+    }
+    const job = `${call.write}: ${id}` + (call.round ? ` (round ${call.round + 1})` : '');
+    const known = jobs.get(job) ?? { job, holder: `${call.execution}/${call.write}/${call.run}`, items: [] };
+    known.items.push(index);
+    jobs.set(job, known);
+  });
+  return [...jobs.values()].map(job => ({ json: job, pairedItem: 0 }));
+}
+
+/** @type {($: Nodes, $input: Node) => Item[]} */
+export function decideOutcome($, $input) {
+  // A job is done once each of its items has a result. Otherwise a person must review it.
+  const calls = $('{calls}').all(1).map(({ json }) => json.ackdrop);
+  const { sent, onError, item } = calls[0];
+  if (item.ackdrop) return [];
+
+  const isClean = !calls.some(call => call.failed) && (onError !== 'continueErrorOutput' || calls.length >= sent.length);
+  const sources = calls.map((call, index) => {
+    if (isClean && calls.length === sent.length) return sent[index];
+    const from = [call.from].flat();
+    return (from.length === 1 ? sent[from[0]?.item ?? from[0]] : undefined) ?? (isClean ? sent[0] : undefined);
+  });
+
+  return $input.all().flatMap(({ json: row }, pairedItem) => {
+    /** @type {number[]} */
+    const items = JSON.parse(row.items ?? '[]');
+    if (!items.some(index => sent.includes(index))) return [];
+    const known = JSON.parse(row.results || '[]');
+    const results = items.map((index, position) => {
+      const own = calls.filter((_, at) => sources[at] === index);
+      const hasResult = sent.includes(index) && (isClean || (own.length > 0 && !own.some(call => call.failed)));
+      return hasResult ? own.map(call => call.item) : known[position] ?? null;
+    });
+    const state = results.every(Boolean) ? 'done' : 'review';
+    return [{ json: { job: row.job, holder: row.holder, state, results: JSON.stringify(results) }, pairedItem }];
+  });
+}
+
+/** @type {($: Nodes, $input: Node) => Item[]} */
+export function reply($, $input) {
+  // Gives the caller its items back. One that must not be written again carries `ackdrop` in place of its fields.
+  const inputs = $input.all();
+  const calls = inputs.filter(({ json }) => json.ackdrop).map(({ json, binary }) => ({ ...json.ackdrop, binary }));
+  const rows = inputs.map(({ json }) => json).filter(row => row.job && row.state);
+  /** @type {(call: Json, pairedItem: number) => Item} */
+  const unchanged = ({ item, binary }, pairedItem) => ({ json: item, ...(binary && { binary }), pairedItem });
+  const { step, write, onError, execution } = calls[0];
+
+  if (step === 'record') {
+    const failed = calls.find(call => call.failed && !call.item.ackdrop);
+    if (failed && onError === 'stopWorkflow') {
+      const jobs = rows.filter(row => row.state === 'review').map(row => row.job).join(', ');
+      const error = failed.item.error?.message ?? failed.item.error ?? 'see its output';
+      // n8n would cut the message at a colon.
+      throw new Error(`"${write}" failed (${error}), and may have taken effect. In review - ${jobs}`.replaceAll(':', ''));
+    }
+    return calls.flatMap((call, pairedItem) => {
+      if (call.item.ackdrop) return [call.item.ackdrop.results].flat().map(json => ({ json, pairedItem }));
+      return call.failed && onError === 'continueErrorOutput' ? [] : [unchanged(call, pairedItem)];
+    });
+  }
+
+  const replies = calls.map(unchanged);
+  const jobs = $('{list}').all().map(({ json }) => json);
+  const found = jobs.length ? $('{find}').all().map(({ json }) => json) : [];
+  for (const { job, holder, items } of jobs) {
+    const claims = rows.filter(row => row.job === job);
+    const isWon = claims.length === 1 && claims[0].holder === holder;
+    const row = isWon ? claims[0] : found.find(row => row.job === job);
+    if (!isWon && row.holder?.startsWith(`${execution}/${write}/`)) {
+      throw new Error(`"${job}" came twice in one execution, so its id does not tell the items apart`.replaceAll(':', ''));
+    }
+    const results = JSON.parse(row.results || '[]');
+    /** @type {number[]} */
+    const positions = items;
+    const isRepeat = positions.every((_, position) => results[position]);
+    positions.forEach((index, position) => {
+      if (isWon && (isRepeat || !results[position])) return;
+      const isDone = isWon || row.state === 'done';
+      const ackdrop = isDone ? { state: 'done', results: results[position] ?? [{}] } : { state: 'unfinished', job };
+      replies[index] = { json: { ackdrop }, pairedItem: index };
+    });
+  }
+  return replies;
+}

@@ -1,0 +1,138 @@
+"""`ackdrop fix` on workflow files. Prints a line a case.
+
+    repairs.py ACKDROP INSTALLED_N8N POSTGRES_BIN [CASE…]
+
+Without SUITE_FULL, only `order` runs, and with fewer scenarios. `repaired.py` checks repaired files without a drill.
+"""
+
+import json
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+
+import files
+import lab
+from files import expect
+from verdicts import CASES, IS_FULL, WORKFLOWS, Verdicts, expect_in
+
+REPAIRS = pathlib.Path(__file__).parent / "repairs"
+SLOW = ["killed", "lease", "hang", "late-commit", "outage", "rate-limited", "error-answer", "manual-retry"]
+QUICK = [f"--skip={scenario}" for scenario in SLOW]
+# The repairs that each workflow with a duplicate gets.
+KNOWN = {
+    WORKFLOWS / "1-naive.json": {"key", "no-retry", "claim"},
+    REPAIRS / "airtable.json": {"upsert"},
+    REPAIRS / "rows.json": {"claim"},
+    CASES / "data-table-guard.json": {"claim"},
+    CASES / "postgres-claim-without-if.json": {"claim"},
+    CASES / "redis-lock-released.json": {"claim"},
+    CASES / "remove-duplicates-guard.json": {"claim"},
+    CASES / "retry-over-three-items.json": {"no-retry"},
+    CASES / "sheet-look-up-then-append.json": {"claim"},
+    CASES / "sheet-send-then-mark.json": {"claim"},
+    CASES / "static-data-guard.json": {"claim"},
+    CASES / "stripe-trigger-mails.json": {"claim"},
+    CASES / "sub-workflow-mails.json": {"no-retry", "claim"},
+    CASES / "wait-then-resend.json": {"no-retry"},
+    CASES / "worker-and-sweeper.json": {"claim"},
+}
+
+
+class Repairs(Verdicts):
+    def fix(self, source, *flags):
+        """Repairs a copy of a file. Gives the finished process, its report, and the repaired file."""
+        file = pathlib.Path(shutil.copy(source, tempfile.mkdtemp(dir=self.folder)))
+        command = [self.binary, "fix", file, "--n8n", "2.41.1", "--json", "--credentials", CASES / "credentials.json", *flags]
+        done = subprocess.run(command, env=self.env, capture_output=True, text=True, timeout=900)
+        expect("the input", file.read_text(), source.read_text())
+        return done, json.loads(done.stdout or "{}"), file.with_suffix(".fixed.json")
+
+    def repaired(self, source, *flags):
+        done, report, output = self.fix(source, *flags)
+        why = [report.get("proof"), report.get("remaining"), done.stderr[-500:]]
+        expect(f"exit code and result, with {why}", (done.returncode, report.get("result")), (0, "repaired"))
+        expect("the verdicts", (report["before"]["verdict"], report["after"]["verdict"]), ("duplicate", "safe"))
+        return report, output
+
+    def order(self):
+        """a charge gets a key and an email a claim, and all else stays as the owner had it"""
+        page = self.folder / "proof.html"
+        report, output = self.repaired(REPAIRS / "order.json", "--html", page, *([] if IS_FULL else QUICK))
+        repairs = [(change["node"], change["repair"]) for change in report["changes"]]
+        expect("the repairs", repairs, [("Charge", "key"), ("Send receipt", "no-retry"), ("Send receipt", "claim")])
+        unsure = [cell for cell in report["after"]["cells"] if (cell["call"], cell["fault"]) == (2, "no-answer")]
+        expect("the unsure email", [(cell["review"], cell["count"]) for cell in unsure], [(True, 1)])
+        before, after = (json.loads(file.read_text()) for file in (REPAIRS / "order.json", output))
+        for field in before.keys() - {"nodes", "connections"}:
+            expect(field, after[field], before[field])
+        nodes = {node["name"]: node for node in after["nodes"]}
+        for node in before["nodes"]:
+            for field in node.keys() & {"credentials", "notes", "futureField", "webhookId"}:
+                expect(f"{field} of {node['name']}", nodes[node["name"]][field], node[field])
+        expect("the trigger", nodes["Order"], before["nodes"][0])
+        expect("the email", nodes["Send receipt"]["parameters"], before["nodes"][2]["parameters"])
+        beside = [name for name in nodes if name.endswith(" Send receipt")]
+        expect("the nodes beside the email", beside, ["Claim Send receipt", "Route Send receipt", "Record Send receipt"])
+        expect("places that two nodes share", len({tuple(node["position"]) for node in nodes.values()}), len(nodes))
+        expect("traces of the copy", [word for word in ("127.0.0.1", "ackdrop: ", "{run}") if word in output.read_text()], [])
+        for title in ("Before: ", "After: ", "Two different events both get through"):
+            expect_in("the page", title, page.read_text())
+
+    def known(self):
+        """each workflow with a known duplicate gets its smallest repair"""
+
+        def check(source, wanted):
+            report, _ = self.repaired(source)
+            expect("the repairs", {change["repair"] for change in report["changes"]}, wanted)
+
+        for source, wanted in KNOWN.items():
+            files.passes(f"the repair of {source.name}", check, source, wanted)
+
+    def twice(self):
+        """a repaired workflow is left as it is"""
+        _, output = self.repaired(CASES / "stripe-trigger-mails.json", *QUICK)
+        done, report, again = self.fix(output, *QUICK)
+        expect("exit code, result and output", (done.returncode, report["result"], again.exists()), (0, "unchanged", False))
+
+    def unclear_id(self):
+        """the id of a customer is offered, and not chosen"""
+        done, _, output = self.fix(REPAIRS / "customer.json", *QUICK)
+        expect("exit code and output", (done.returncode, output.exists()), (2, False))
+        expect_in("the candidates", "--id '$json.body.customer_id'", done.stderr)
+
+    def constant_id(self):
+        """the proof rejects a constant key and a constant claim"""
+        done, report, output = self.fix(REPAIRS / "order.json", "--id", "'same'", *QUICK)
+        expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "rejected", False))
+        expect_in("the proof", "make 1 instead of 2", str(report["proof"]["different_events"]["against"]))
+
+    def no_repair(self):
+        """a tool that its model calls again is left to a person"""
+        done, report, output = self.fix(files.HERE / "files/agent.json", *QUICK)
+        expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "no-repair", False))
+        expect_in("what remains", "the model reads the error", str(report["remaining"]))
+
+    def postgres(self):
+        """with --store postgres, the claims are rows under a unique key"""
+        _, output = self.repaired(CASES / "stripe-trigger-mails.json", "--store", "postgres", "--skip=lease")
+        text = output.read_text()
+        expect("ON CONFLICT and Data Tables", ("ON CONFLICT" in text, "dataTable" in text), (True, False))
+
+
+def main():
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    binary, installed, postgres, *names = sys.argv[1:]
+    more = ("known", "twice", "unclear_id", "constant_id", "no_repair", "postgres") if IS_FULL else ()
+    with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repairs.") as folder:
+        repairs = Repairs(here, installed, folder)
+        for name in names or ("order", *more):
+            case = getattr(repairs, name)
+            files.passes(f"repairs, {name}: {case.__doc__}", case)
+    sys.exit(bool(files.FAILED))
+
+
+if __name__ == "__main__":
+    main()
