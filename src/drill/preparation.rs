@@ -79,27 +79,22 @@ pub(super) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
     Ok((baseline, doubt.map(Doubt::Disturbed)))
 }
 
-/// Takes a call to a service without a mock for idempotent if n8n says that its node updates a record.
+/// Returns what n8n's nodes say about their calls to services without a mock.
 fn node_assumptions(options: &DrillOptions, baseline: &Baseline) -> Vec<Assumption> {
-    let is_update = |call: &&BaselineCall| {
-        let known = options.insight().zip(call.request.arrived);
-        baseline.expected[call.main].effect.adds_up()
-            && !call.request.summary.modelled
-            && known.is_some_and(|(insight, time)| insight.only_updates_at(time))
+    let assumption = |call: &BaselineCall| {
+        let (summary, time) = (&call.request.summary, call.request.arrived?);
+        let is_open = baseline.expected[call.main].effect.adds_up() && !summary.modelled;
+        let kind = options.insight()?.known_kind_at(time).filter(|_| is_open)?;
+        let is_id = |at: usize, part: &str| at > 0 && part.matches(|c: char| c.is_ascii_digit()).count() > 2;
+        let parts = summary
+            .endpoint
+            .split('/')
+            .enumerate()
+            .map(|(at, part)| if is_id(at, part) { "*" } else { part });
+        Some(format!("{kind}={}", parts.collect::<Vec<_>>().join("/")))
     };
-    let pattern = |call: &BaselineCall| {
-        let parts = call.request.summary.endpoint.split('/').enumerate();
-        let parts = parts.map(|(at, part)| {
-            if at > 0 && part.matches(|c: char| c.is_ascii_digit()).count() > 2 {
-                "*"
-            } else {
-                part
-            }
-        });
-        format!("idempotent={}", parts.collect::<Vec<_>>().join("/"))
-    };
-    let patterns: BTreeSet<_> = baseline.calls.iter().filter(is_update).map(pattern).collect();
-    patterns.iter().filter_map(|text| text.parse().ok()).collect()
+    let all: BTreeSet<_> = baseline.calls.iter().filter_map(assumption).collect();
+    all.iter().filter_map(|text| text.parse().ok()).collect()
 }
 
 /// Returns whether what the second run lacked comes back in a later one. If not, the workflow took its event for a known one.

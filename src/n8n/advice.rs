@@ -94,8 +94,9 @@ impl Insight {
         let node_of = |name: &str| flow.node(name).unwrap_or(&Value::Null);
         let later = |writer: &&str| *writer == place.name() || flow.leads(place.name(), writer);
         let is_removal = |writer: &&str| {
-            types.text(node_of(writer), "operation").starts_with("delete")
-                || sql(node_of(writer)).contains("delete from")
+            let deletes = types.text(node_of(writer), "operation").starts_with("delete")
+                || sql(node_of(writer)).contains("delete from");
+            deletes && self.has_run(place.member, writer)
         };
         let has_fork = guards.is_tested(own);
         let is_claim = uses_server(guard) && access(types, guard).writes;

@@ -199,7 +199,7 @@ impl Insight {
         ))
     }
 
-    fn has_run(&self, member: usize, node: &str) -> bool {
+    pub(super) fn has_run(&self, member: usize, node: &str) -> bool {
         self.history()
             .values()
             .flatten()

@@ -11,6 +11,7 @@ use super::claims::{is_claim_node, stops_after_error, uses_claims};
 use super::copy::{RETRY_PAUSE, SHORT_TIMEOUT, Variant};
 use super::execution::Execution;
 use super::flow::{continues, kind, name, service};
+use super::node_type::asks_model;
 use super::plan::Origin;
 use super::repair::Site;
 use super::store::{is_unseen, keeps_history, uses_server};
@@ -277,16 +278,16 @@ impl Insight {
         nodes.is_empty() || nodes.iter().any(sees_error)
     }
 
-    /// Returns whether the call of this time is that of a built-in node which only sets the fields of an existing record.
-    pub(crate) fn only_updates_at(&self, time: OffsetDateTime) -> bool {
-        let updates = |node: &Node<'_>| {
-            matches!(
-                self.bundle.types.text(node.json, "operation").as_str(),
-                "update" | "upsert"
-            )
-        };
-        let nodes = self.nodes_at(time);
-        !nodes.is_empty() && nodes.iter().all(updates)
+    /// Returns the kind of `--assume` that the node of a call is known to be. An update is none, because it may append a text or a comment.
+    pub(crate) fn known_kind_at(&self, time: OffsetDateTime) -> Option<&'static str> {
+        let [node] = <[Node<'_>; 1]>::try_from(self.nodes_at(time)).ok()?;
+        let operation = self.bundle.types.text(node.json, "operation");
+        let reads = ["get", "search", "list", "find", "lookup"]
+            .iter()
+            .any(|verb| operation.starts_with(verb));
+        asks_model(node.json)
+            .then_some("repeatable")
+            .or(reads.then_some("read-only"))
     }
 
     /// Returns whether two aligned executions race inside one node, where one of them wins now and then.

@@ -13,7 +13,10 @@ use super::flow::{kind, short_kind};
 const MAX_DEPTH: u8 = 5;
 
 /// Parts of the URLs at which the scripted model responds.
-const MODEL_URLS: [&str; 10] = [
+const MODEL_URLS: [&str; 12] = [
+    // Ollama's port, also in the host that stands for the owner's machine.
+    ":11434/",
+    "11434.example.com/",
     "api.openai.com/v1/threads",
     "api.openai.com/v1/engines/",
     "/chat/completions",

@@ -26,6 +26,24 @@ const SERVERS: [&str; 9] = [
     "questDb",
 ];
 
+/// The vendors whose services have fixed hosts, by a word that both those and their nodes have in their names.
+const HOSTED: [&str; 14] = [
+    "google",
+    "microsoft",
+    "slack",
+    "telegram",
+    "discord",
+    "whatsapp",
+    "twilio",
+    "airtable",
+    "notion",
+    "stripe",
+    "hubspot",
+    "linkedin",
+    "spotify",
+    "pinecone",
+];
+
 /// What a node does with its stores.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Access {
@@ -132,31 +150,37 @@ pub(super) fn access(types: &NodeTypes, node: &Value) -> Access {
     }
 }
 
-/// Returns the word by which a node's service is known in the kinds of nodes and in hosts, unless it may call any.
-fn vendor(node: &Value) -> Option<String> {
-    let name = match service(node) {
-        "httpRequest" | "toolHttpRequest" => {
-            let url = text(&node["parameters"]["url"]);
-            let host = url
+/// Returns whether two nodes may call one service. A request may go to any service that can run under its owner's own name.
+fn may_share_vendor(one: &Value, other: &Value) -> bool {
+    let is_email = |node| matches!(service(node), "gmail" | "microsoftOutlook" | "emailSend");
+    let vendor = |node: &Value| -> Option<String> {
+        let url = text(&node["parameters"]["url"]);
+        let name = match service(node) {
+            "httpRequest" | "toolHttpRequest" => url
                 .split_once("://")?
                 .1
                 .split(['/', '?', ':'])
                 .next()
-                .filter(|host| !host.contains("{{"))?;
-            host.rsplit('.').nth(1).filter(|name| name.len() > 3)?.to_owned()
-        }
-        "executeWorkflow" | "toolWorkflow" | "code" | "graphql" => return None,
-        _ if !kind(node).contains("n8n-nodes-base.") && !kind(node).starts_with("@n8n/") => return None,
-        other => other.trim_start_matches("vectorStore").replace("gmail", "google"),
+                .filter(|host| !host.contains("{{"))?,
+            "executeWorkflow" | "toolWorkflow" | "code" | "graphql" => return None,
+            _ if !kind(node).starts_with("n8n-nodes-base.") && !kind(node).starts_with("@n8n/") => return None,
+            other => other.trim_start_matches("vectorStore"),
+        };
+        let name = name
+            .to_lowercase()
+            .replace("gmail", "google")
+            .replace("hubapi", "hubspot")
+            .replace("facebook", "whatsapp");
+        let vendor = HOSTED.iter().find(|vendor| name.contains(**vendor));
+        let domain = name.rsplit('.').nth(1).filter(|domain| domain.len() > 3);
+        Some(vendor.copied().or(domain).unwrap_or(&name).to_owned())
     };
-    let name = name.to_lowercase();
-    Some(
-        ["google", "microsoft", "hubapi", "atlassian"]
-            .into_iter()
-            .zip(["google", "microsoft", "hubspot", "jira"])
-            .find(|(host, _)| name.starts_with(host))
-            .map_or(name, |(_, vendor)| vendor.to_owned()),
-    )
+    let is_request = |node| matches!(service(node), "httpRequest" | "toolHttpRequest");
+    let is_hosted =
+        |node| service(node) == "emailSend" || vendor(node).is_some_and(|name| HOSTED.contains(&name.as_str()));
+    (is_email(one) && is_email(other))
+        || vendor(one).zip(vendor(other)).is_none_or(|(one, other)| one == other)
+        || (is_request(one) != is_request(other) && !is_hosted(one) && !is_hosted(other))
 }
 
 fn query_access(query: &str) -> Access {
@@ -275,7 +299,7 @@ impl<'g> Guards<'g> {
 
     /// Returns whether the workflow may write to the service that a node reads. If it does not, a second run finds there what the first did.
     fn may_be_written(self, reader: &str) -> bool {
-        let Some(own) = self.flow.node(reader).filter(|node| !is_unseen(node)).and_then(vendor) else {
+        let Some(own) = self.flow.node(reader).filter(|node| !is_unseen(node)) else {
             return true;
         };
         let may_write = |node: &&Value| {
@@ -286,7 +310,7 @@ impl<'g> Guards<'g> {
         let mut writers = list(&self.flow.original["nodes"])
             .filter(|node| short_kind(node) != "stickyNote" && !is_claim_node(node))
             .filter(may_write);
-        writers.any(|node| vendor(node).is_none_or(|other| other.contains(&own) || own.contains(&other)))
+        writers.any(|node| may_share_vendor(own, node))
     }
 
     /// Returns whether the real node might have stopped a second run that its replacement lets pass.

@@ -142,7 +142,7 @@ class Instance(lab.World):
         self.post("tickets", order="whole", guests=guests)
         expect("emails and gifts", self.counts("message", "delivery"), (3, 2))
         self.begin()
-        self.fault(mode="drop-before-commit", provider="smtp", on=2)
+        self.fault(mode="fail-before-commit", provider="smtp", on=2)
         for _ in range(2):
             self.post("tickets", order="17", guests=guests)
         job = "Send ticket: 17"

@@ -98,10 +98,19 @@ class Repairs(Verdicts):
         expect("exit code, result and output", (done.returncode, report["result"], again.exists()), (0, "unchanged", False))
 
     def unclear_id(self):
-        """the id of a customer is offered, and not chosen"""
-        done, _, output = self.fix(REPAIRS / "customer.json", *QUICK)
-        expect("exit code and output", (done.returncode, output.exists()), (2, False))
-        expect_in("the candidates", "--id '$json.body.customer_id'", done.stderr)
+        """the id of a customer, or of a row that is due again each day, is offered and not chosen"""
+        for name, candidate in (("customer.json", "$json.body.customer_id"), ("reminders.json", "$json.invoice")):
+            done, _, output = self.fix(REPAIRS / name, *QUICK)
+            expect("exit code and output", (done.returncode, output.exists()), (2, False))
+            expect_in("the candidates", f"--id '{candidate}'", done.stderr)
+
+    def expressions(self):
+        """two triggers have jobs of their own, and no item is read by its position behind a claim"""
+        _, output = self.repaired(REPAIRS / "two-triggers.json", *QUICK)
+        expect_in("the claim", "isExecuted ? 'Cancelled'", output.read_text())
+        _, output = self.repaired(REPAIRS / "by-position.json", *QUICK)
+        own = [node for node in json.loads(output.read_text())["nodes"] if not node["name"].startswith("Record ")]
+        expect("the nodes that read by position", [node["name"] for node in own if "$node[" in json.dumps(node)], [])
 
     def constant_id(self):
         """the proof rejects a constant key and a constant claim"""
@@ -125,7 +134,7 @@ class Repairs(Verdicts):
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     binary, installed, postgres, *names = sys.argv[1:]
-    more = ("known", "twice", "unclear_id", "constant_id", "no_repair", "postgres") if IS_FULL else ()
+    more = ("known", "twice", "unclear_id", "expressions", "constant_id", "no_repair", "postgres") if IS_FULL else ()
     with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repairs.") as folder:
         repairs = Repairs(here, installed, folder)
         for name in names or ("order", *more):

@@ -5,9 +5,11 @@ use std::fmt::Write as _;
 use serde_json::{Value, json};
 
 use super::html::document;
+use super::summary::assumptions;
 use super::text::{headline, mark, wrapped};
 use super::{escaped, set};
 use crate::drill::findings::findings;
+use crate::drill::names::distinct;
 use crate::drill::outcome::today;
 use crate::drill::proof::Differences;
 use crate::drill::set::DrillSet;
@@ -137,6 +139,21 @@ impl RepairReport {
             .collect()
     }
 
+    /// Returns the notes, and what the last drills have assumed.
+    fn all_notes(&self) -> Vec<String> {
+        let assumed = distinct(
+            self.last()
+                .drills()
+                .iter()
+                .flat_map(|(_, outcome)| assumptions(outcome)),
+        );
+        self.notes
+            .iter()
+            .cloned()
+            .chain(assumed.iter().map(|text| format!("Assumed: {text}")))
+            .collect()
+    }
+
     fn changes(&self) -> impl Iterator<Item = String> {
         self.steps
             .iter()
@@ -179,7 +196,7 @@ impl RepairReport {
                 .map(|[title, why, fix]| format!("{title}. {why} {fix}"))
                 .collect(),
         );
-        section("Note", self.notes.clone());
+        section("Note", self.all_notes());
         self.output
             .iter()
             .fold(out, |out, file| format!("{out}\nWritten to {}\n", printable(file)))
@@ -202,7 +219,7 @@ impl RepairReport {
             .map(|[title, why, fix]| json!({"title": title, "why": why, "fix": fix}));
         json!({
             "result": result, "sentence": sentence, "output": self.output, "changes": changes.collect::<Value>(),
-            "proof": proof.collect::<Value>(), "remaining": remaining.collect::<Value>(), "notes": self.notes,
+            "proof": proof.collect::<Value>(), "remaining": remaining.collect::<Value>(), "notes": self.all_notes(),
             "before": set::json(&self.before), "after": self.after.as_ref().map(|(after, _)| set::json(after)),
         })
     }
@@ -251,7 +268,7 @@ impl RepairReport {
                 .map(|[title, why, fix]| (title, format!("{why} {fix}")))
                 .collect(),
         );
-        for note in &self.notes {
+        for note in &self.all_notes() {
             let _ = writeln!(page, "<p class=\"remark\"><b>Note:</b> {}</p>", escaped(note));
         }
         page += "</main>\n";

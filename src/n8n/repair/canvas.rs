@@ -28,21 +28,6 @@ pub(super) fn node(name: &str, kind: &str, version: f64, parameters: &Value) -> 
     json!({"name": name, "type": format!("n8n-nodes-base.{kind}"), "typeVersion": version, "parameters": parameters})
 }
 
-/// Returns the expression for a node, with any name.
-pub(super) fn reference(name: &str) -> String {
-    format!("$({})", literal(name))
-}
-
-/// Returns a text as JavaScript that cannot end the expression around it.
-pub(super) fn literal(text: &str) -> String {
-    let escaped = text
-        .replace('\\', "\\\\")
-        .replace('\'', "\\'")
-        .replace('\n', "\\n")
-        .replace('\r', "\\r");
-    format!("'{}'", escaped.replace("}}", "}\\x7d"))
-}
-
 #[expect(clippy::cast_possible_truncation, reason = "the cast saturates")]
 fn whole(number: &Value) -> i64 {
     number.as_f64().unwrap_or_default().clamp(-1e9, 1e9) as i64
@@ -170,12 +155,12 @@ impl Canvas {
         }
     }
 
-    /// Lets the expressions and scripts of these nodes read another node in the place of one.
-    pub(super) fn replace_references(&mut self, old: &str, new: &str, is_reader: impl Fn(&str) -> bool) {
-        for node in self.nodes_mut().iter_mut().filter(|node| is_reader(name(node))) {
+    /// Changes the expressions and scripts of some nodes.
+    pub(super) fn rewrite(&mut self, is_meant: impl Fn(&str) -> bool, change: impl Fn(&str) -> String) {
+        for node in self.nodes_mut().iter_mut().filter(|node| is_meant(name(node))) {
             node.get_mut("parameters")
                 .into_iter()
-                .for_each(|parameters| replace_in(parameters, old, new));
+                .for_each(|parameters| rewrite(parameters, &change));
         }
     }
 
@@ -221,49 +206,11 @@ impl Canvas {
     }
 }
 
-fn replace_in(value: &mut Value, old: &str, new: &str) {
+fn rewrite(value: &mut Value, change: &dyn Fn(&str) -> String) {
     match value {
-        Value::String(text) if text.contains('$') || text.contains("_(") => *text = with_reference(text, old, new),
-        Value::Array(items) => items.iter_mut().for_each(|item| replace_in(item, old, new)),
-        Value::Object(fields) => fields.values_mut().for_each(|field| replace_in(field, old, new)),
+        Value::String(text) => *text = change(text),
+        Value::Array(items) => items.iter_mut().for_each(|item| rewrite(item, change)),
+        Value::Object(fields) => fields.values_mut().for_each(|field| rewrite(field, change)),
         _ => {}
-    }
-}
-
-fn with_reference(text: &str, old: &str, new: &str) -> String {
-    let mut text = text.to_owned();
-    for start in ["$(", "$node[", "$items(", "_("] {
-        for (quote, space) in ['\'', '"', '`']
-            .into_iter()
-            .flat_map(|quote| [(quote, ""), (quote, " ")])
-        {
-            let name = old.replace('\\', "\\\\").replace(quote, &format!("\\{quote}"));
-            text = text.replace(
-                &format!("{start}{space}{quote}{name}{quote}"),
-                &format!("{start}{space}{}", literal(new)),
-            );
-        }
-    }
-    text.replace(&format!("$node.{old}."), &format!("$node[{}].", literal(new)))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{literal, with_reference};
-
-    #[test]
-    fn each_way_to_name_a_node_is_replaced_and_no_longer_name() {
-        let text = r#"$('Mail').item + $("Mail").all() + $node["Mail"].json + $node.Mail.json + $items('Mail', 0) + $('Mail 2') + 'Mail'"#;
-        let wanted = "$('New').item + $('New').all() + $node['New'].json + $node['New'].json + $items('New', 0) + $('Mail 2') + 'Mail'";
-        assert_eq!(with_reference(text, "Mail", "New"), wanted);
-        assert_eq!(
-            with_reference(r"$('Ann\'s').item", "Ann's", "Record Ann's"),
-            r"$('Record Ann\'s').item"
-        );
-    }
-
-    #[test]
-    fn a_name_stays_text_in_an_expression() {
-        assert_eq!(literal("a'}} \\\n"), r"'a\'}\x7d \\\n'");
     }
 }

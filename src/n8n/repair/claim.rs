@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::canvas::{Canvas, STEP, literal, node, reference};
+use super::canvas::{Canvas, STEP, node};
 use super::event_id::EventIds;
+use super::expressions::{literal, reference, with_item, with_reference};
 use crate::n8n::claims::{FIELD, is_claim_node};
 use crate::n8n::flow::{Flow, continues, kind, name, service};
 
@@ -44,7 +45,24 @@ impl Claim {
                 && next.iter().any(|next| flow.from(next).contains(reader))
                 && !flow.node(reader).is_some_and(is_claim_node)
         };
-        canvas.replace_references(write, &record, is_reader);
+        canvas.rewrite(is_reader, |text| with_reference(text, write, &record));
+        // `$node[…]` and `$itemIndex` go by position, which changes when Route holds items back.
+        let position = format!("{}.all(0)[$itemIndex].pairedItem.item", reference(&route));
+        canvas.rewrite(|node| node == write, |text| text.replace("$itemIndex", &position));
+        for source in flow.upstream(write) {
+            let item = format!("{}.all()[{position}]", reference(source));
+            canvas.rewrite(|node| node == write, |text| with_item(text, source, &item));
+            if self
+                .ids
+                .all
+                .iter()
+                .any(|id| id.is_per_item && flow.from(&id.source).contains(source))
+            {
+                canvas.rewrite(is_reader, |text| {
+                    with_item(text, source, &format!("{}.item", reference(source)))
+                });
+            }
+        }
 
         let (x, y) = canvas.position(write);
         canvas.make_room((x, y), 3, &next);
@@ -83,6 +101,7 @@ impl Claim {
         ];
         // One event may pass the node several times, as in a loop. A row has its own id, whichever round it comes in.
         fields.extend((!self.ids.are_per_item()).then(|| ("round", "$runIndex".to_owned())));
+        fields.extend(self.ids.scope().map(|scope| ("from", scope)));
         fields.push(("run", "$runIndex".to_owned()));
         fields
     }

@@ -2,11 +2,13 @@
 
 use serde_json::Value;
 
-use super::canvas::{literal, reference};
-use crate::n8n::event::read_paths;
+use super::expressions::{literal, reference};
+use crate::n8n::event::{compared, read_paths};
 use crate::n8n::flow::{list, name, service, text};
+use crate::n8n::fork::{ABSENT, is_fork};
 use crate::n8n::plan::Origin;
 use crate::n8n::reading::Step;
+use crate::n8n::seeds::conditions;
 use crate::n8n::store::{Guards, access, uses_server};
 use crate::n8n::values::{is_id_word, words};
 
@@ -25,7 +27,7 @@ const UNSTABLE: [&str; 11] = [
     "submittedAt",
 ];
 /// The things of which one event has its own. A customer, a chat or a product is in many events.
-const EVENT_WORDS: [&str; 16] = [
+const EVENT_WORDS: [&str; 15] = [
     "event",
     "order",
     "invoice",
@@ -41,10 +43,13 @@ const EVENT_WORDS: [&str; 16] = [
     "receipt",
     "reference",
     "update",
-    "webhook",
 ];
 /// The fields that tell several events about one thing apart.
-const KIND_WORDS: [&str; 6] = ["status", "state", "type", "event", "action", "topic"];
+const KIND_WORDS: [&str; 8] = ["status", "state", "type", "event", "action", "topic", "kind", "stage"];
+/// Whose id may stand beside that of an event without telling several events apart.
+const PARTY_WORDS: [&str; 11] = [
+    "customer", "user", "chat", "channel", "account", "client", "sender", "contact", "team", "phone", "api",
+];
 
 /// The expression of `--id`, as JavaScript.
 #[derive(Clone, Debug)]
@@ -55,12 +60,13 @@ impl std::str::FromStr for GivenId {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let text = text.trim().trim_start_matches('=').trim();
-        let mut parts = Vec::new();
+        let (mut parts, mut values) = (Vec::new(), Vec::new());
         let mut rest = text;
         while let Some((before, after)) = rest.split_once("{{") {
             let (inner, after) = after.split_once("}}").ok_or("a {{ has no }}")?;
             parts.extend((!before.is_empty()).then(|| literal(before)));
             parts.push(inner.trim().to_owned());
+            values.push(inner.trim());
             rest = after;
         }
         let is_path =
@@ -69,7 +75,13 @@ impl std::str::FromStr for GivenId {
             [] if is_path => format!("$json.{text}"),
             [] => text.to_owned(),
             [only] if rest.is_empty() => only.clone(),
-            _ => format!("[{}, {}].map(String).join('')", parts.join(", "), literal(rest)),
+            // Without one of its values, or with only empty ones, there is no id.
+            _ => format!(
+                "([{0}].every(value => value != null) && [{0}].join('') ? [{1}, {2}].join('') : undefined)",
+                values.join(", "),
+                parts.join(", "),
+                literal(rest)
+            ),
         };
         let allowed = "write an expression for a field of the event, such as '$json.body.order_id', in single quotes";
         match UNSTABLE.iter().find(|word| script.contains(*word)) {
@@ -130,6 +142,18 @@ impl EventIds {
         cases.chain(["false".to_owned()]).collect::<Vec<_>>().join(" : ")
     }
 
+    /// Returns the JavaScript for the name of the id's node, if there are several. "Placed" and "Cancelled" may both have the id of one order.
+    pub(super) fn scope(&self) -> Option<String> {
+        let cases = self
+            .all
+            .iter()
+            .map(|id| format!("{}.isExecuted ? {} : ", reference(&id.trigger), literal(&id.source)));
+        self.all
+            .iter()
+            .any(|id| id.source != self.all[0].source)
+            .then(|| cases.collect::<String>() + "''")
+    }
+
     pub(super) fn are_per_item(&self) -> bool {
         self.all.iter().all(|id| id.is_per_item)
     }
@@ -153,8 +177,8 @@ pub(super) fn find(
     } else {
         Some(trigger)
     };
-    // Rows that nothing marks as done may be meant for each tick.
-    let is_once = !has_no_event || source.is_some_and(|list| guards.reads_state(list));
+    // Rows that nothing marks as done for good may be meant for further ticks.
+    let is_once = !has_no_event || source.is_some_and(|list| guards.reads_state(list) && !may_come_again(guards, list));
     let unclear = |candidates| UnclearId {
         trigger: trigger.to_owned(),
         candidates,
@@ -189,16 +213,22 @@ pub(super) fn find(
     let paths = read_paths(guards.flow, name(node));
     let script = |path: &Vec<Step>| format!("$json{}", accessor(path));
     let clear: Vec<_> = paths.iter().filter(|path| names_event(path)).collect();
-    let has_kinds = !is_per_item
-        && paths.iter().any(|path| {
-            last_words(path)
-                .last()
-                .is_some_and(|word| KIND_WORDS.contains(&word.as_str()))
-        });
+    // Behind a schedule, a status is the mark.
+    let tells_apart = |path: &Vec<Step>| {
+        let words: Vec<_> = path_words(path).collect();
+        let has = |known: &[&str], words: &[String]| words.iter().any(|word| known.contains(&word.as_str()));
+        (names_something(path) && !has(&PARTY_WORDS, &words)) || (!has_no_event && has(&KIND_WORDS, &last_words(path)))
+    };
+    let is_whole = |id: &Vec<Step>| {
+        last_words(id)[0] == "idempotency" || !paths.iter().any(|path| path != id && tells_apart(path))
+    };
     match clear[..] {
-        [only] if is_once && (!has_kinds || last_words(only)[0] == "event") => {
-            Ok(id(name(node), &GivenId(script(only))))
-        }
+        // The rows of one order may come in different ticks.
+        [only] if is_once && is_whole(only) && has_no_event && service(node) == "googleSheets" => Ok(id(
+            name(node),
+            &GivenId(format!("{} + ' in row ' + $json.row_number", script(only))),
+        )),
+        [only] if is_once && is_whole(only) => Ok(id(name(node), &GivenId(script(only)))),
         _ => {
             let mut candidates: Vec<_> = paths.iter().filter(|path| names_something(path)).collect();
             if candidates.is_empty() {
@@ -251,6 +281,48 @@ fn usual(guards: Guards<'_>, node: &Value) -> Option<GivenId> {
     Some(GivenId(script.to_owned()))
 }
 
+/// Returns whether a marked row may be due again, because its mark is computed, such as a date or a count, and is not just tested for empty.
+fn may_come_again(guards: Guards<'_>, reader: &str) -> bool {
+    let flow = guards.flow;
+    let Some(own) = flow.node(reader) else { return false };
+    let filters = flow.from(reader).into_iter().filter_map(|node| flow.node(node));
+    let filters = filters.filter(|node| name(node) == reader || is_fork(node) || service(node) == "code");
+    let filters: String = filters
+        .map(|node| node["parameters"].to_string().to_lowercase())
+        .collect();
+    let mut wanted = conditions(own);
+    wanted.extend(
+        compared(flow, reader, &|_| true)
+            .as_object()
+            .cloned()
+            .unwrap_or_default(),
+    );
+    let columns = |update: &Value| {
+        let parameters = &update["parameters"];
+        let keys: Vec<_> = list(&parameters["columns"]["matchingColumns"]).map(text).collect();
+        let mapped = parameters["columns"]["value"]
+            .as_object()
+            .into_iter()
+            .flatten()
+            .map(|(column, value)| (column.clone(), value.to_string()));
+        let listed =
+            list(&parameters["fieldsUi"]["fieldValues"]).chain(list(&parameters["propertiesUi"]["propertyValues"]));
+        let listed = listed.map(|field| (text(&field["fieldId"]) + &text(&field["key"]), field.to_string()));
+        mapped
+            .chain(listed)
+            .filter(|(column, _)| !keys.contains(column) && column != "id")
+            .collect::<Vec<_>>()
+    };
+    let updates = guards.writers(name(own)).filter_map(|writer| flow.node(writer));
+    updates.flat_map(columns).any(|(column, value)| {
+        let is_tested = filters.contains(&column.split('|').next().unwrap_or_default().to_lowercase());
+        let wants_empty = wanted
+            .get(&column)
+            .is_some_and(|value| value.is_null() || value == "" || value == ABSENT);
+        value.contains("{{") && is_tested && !wants_empty
+    })
+}
+
 /// Returns the node that lists a schedule's work: the nearest before the write whose items the workflow marks, else the first that lists.
 fn work_list<'g>(guards: Guards<'g>, trigger: &str, write: &str) -> Option<&'g str> {
     let lists = |node: &&str| {
@@ -284,13 +356,23 @@ fn names_something(path: &[Step]) -> bool {
 
 /// Returns whether a field is the id of something that one event has for itself: `order`, `invoice_id`, `payment.id`, or a bare `id`.
 fn names_event(path: &[Step]) -> bool {
-    let fields = path.iter().filter_map(|step| match step {
-        Step::Field(name) if !["body", "query", "headers", "fields"].contains(&name.as_str()) => Some(name),
-        _ => None,
-    });
-    let mut all: Vec<_> = fields.flat_map(|name| words(name)).collect();
-    all.pop_if(|word| !EVENT_WORDS.contains(&word.as_str()));
-    names_something(path) && all.last().is_none_or(|word| EVENT_WORDS.contains(&word.as_str()))
+    let mut all: Vec<_> = path_words(path).collect();
+    let ending = all.pop_if(|word| !EVENT_WORDS.contains(&word.as_str()));
+    names_something(path)
+        && match (all.last().map(String::as_str), ending.as_deref()) {
+            // A bare number may be a phone's, and a key a secret.
+            (None, ending) => matches!(ending, Some("id" | "uuid")),
+            (Some(word), Some("key")) => word == "idempotency",
+            (Some(word), _) => EVENT_WORDS.contains(&word),
+        }
+}
+
+/// Iterates over the words of a path, without those of the parts that every event has.
+fn path_words(path: &[Step]) -> impl Iterator<Item = String> {
+    path.iter().flat_map(|step| match step {
+        Step::Field(name) if !["body", "query", "headers", "fields"].contains(&name.as_str()) => words(name),
+        _ => Vec::new(),
+    })
 }
 
 /// Writes a path as JavaScript.
@@ -339,6 +421,10 @@ mod tests {
             "body.phone_number",
             "row_number",
             "body.api_key",
+            "body.number",
+            "query.key",
+            "headers.x-webhook-key",
+            "body.webhook_id",
         ] {
             assert!(!is_clear(path), "{path}");
         }
@@ -352,7 +438,7 @@ mod tests {
         }
         assert_eq!(
             read("{{ $json.a }}-{{ $json.b }}").unwrap(),
-            "[E.json.a, '-', E.json.b, ''].map(String).join('')"
+            "([E.json.a, E.json.b].every(value => value != null) && [E.json.a, E.json.b].join('') ? [E.json.a, '-', E.json.b, ''].join('') : undefined)"
         );
         for text in [
             "$execution.id",

@@ -3,9 +3,10 @@
 use serde_json::{Value, json};
 
 use super::canvas::{elements, field};
-use crate::n8n::flow::{list, service, text};
-use crate::n8n::reading::Step;
-use crate::n8n::reading::readings;
+use super::event_id::EventId;
+use crate::n8n::flow::{Flow, list, name, service, text};
+use crate::n8n::lineage::paths_in;
+use crate::n8n::reading::{Reading, readings};
 
 /// Returns the node with a key in this header, or nothing if it cannot send one.
 pub(super) fn with_key(node: &Value, header: &str, key: &str) -> Option<Value> {
@@ -23,7 +24,6 @@ pub(super) fn with_key(node: &Value, header: &str, key: &str) -> Option<Value> {
     let headers = elements(field(&mut parameters["headerParameters"], "parameters"));
     headers.retain(|own| sends_headers && !text(&own["name"]).eq_ignore_ascii_case(header));
     headers.push(json!({"name": header, "value": format!("={{{{ {key} }}}}")}));
-    node["retryOnFail"] = json!(true);
     Some(node)
 }
 
@@ -94,27 +94,29 @@ fn flatten(name: &str, value: &Value, fields: &mut Vec<(String, Value)>) -> Opti
 /// Returns the node as an upsert, with the column that it matches: the one whose whole value is the field of the event's id.
 ///
 /// A sheet's upsert looks first and writes later, so it does not help where two events can race.
-pub(super) fn as_upsert(node: &Value, id: &str, may_race: bool) -> Option<(Value, String)> {
+pub(super) fn as_upsert(flow: &Flow, node: &Value, id: &EventId, may_race: bool) -> Option<(Value, String)> {
     let parameters = &node["parameters"];
     let operation = match (service(node), parameters["operation"].as_str()?) {
         ("airtable", "create") if node["typeVersion"].as_f64() >= Some(2.0) => "upsert",
         ("googleSheets", "append") if node["typeVersion"].as_f64() >= Some(4.0) && !may_race => "appendOrUpdate",
         _ => return None,
     };
-    let only_path = |expression: &Value| -> Option<Vec<Step>> {
+    let only_reading = |expression: &Value| -> Option<Reading> {
         let read = readings(expression);
         let is_bare = |text: &str| {
             text.trim_end_matches([' ', '}']).ends_with(|c: char| c != ')') && !text.contains(['+', '?', '|'])
         };
-        (read.len() == 1 && is_bare(expression.as_str()?)).then(|| read[0].path.clone())
+        (read.len() == 1 && is_bare(expression.as_str()?)).then(|| read[0].clone())
     };
-    let path = only_path(&json!(id))?;
+    let path = only_reading(&json!(id.expression))?.path;
     let is_id = |(column, value): &(&String, &Value)| {
         let is_whole = value
             .as_str()
             .is_some_and(|text| text.starts_with("={{") && text.matches("{{").count() == 1 && text.ends_with("}}"));
         // Airtable takes the column `id` for its own record id.
-        is_whole && only_path(value).as_ref() == Some(&path) && (operation != "upsert" || *column != "id")
+        is_whole
+            && only_reading(value).is_some_and(|read| paths_in(flow, name(node), &read, &id.source).contains(&path))
+            && (operation != "upsert" || *column != "id")
     };
     let columns = Some(&parameters["columns"]).filter(|columns| columns["mappingMode"] == "defineBelow")?;
     let column = columns["value"].as_object()?.iter().find(is_id)?.0.clone();

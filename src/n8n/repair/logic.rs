@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::canvas::{Canvas, Point, STEP, elements, field, node, reference};
+use super::canvas::{Canvas, Point, STEP, elements, field, node};
 use super::claim::equals;
+use super::expressions::reference;
 use super::tables::{FIND, KEPT_DAYS, Store};
 use crate::n8n::claims::{AGE_LIMIT_MINUTES, FIELD};
 use crate::n8n::flow::{name, short_kind};
@@ -11,7 +12,7 @@ use crate::n8n::flow::{name, short_kind};
 const ROW: i64 = 192;
 const SWEEP_MINUTES: u32 = 15;
 /// The height of the note's text above the nodes.
-const TEXT_HEIGHT: i64 = 320;
+const TEXT_HEIGHT: i64 = 192;
 
 /// Adds the nodes below the owner's.
 pub(super) fn add(canvas: &mut Canvas, store: &Store, table: &str) {
@@ -37,18 +38,19 @@ pub(super) fn add(canvas: &mut Canvas, store: &Store, table: &str) {
         node(name, "code", 2.0, &json!({"jsCode": text}))
     };
     let is_claim = json!({"conditions": equals(&format!("$json.{FIELD}.step"), "claim"), "options": {}});
-    canvas.add(node(&step, "if", 2.2, &is_claim), at(1, 0));
+    canvas.add(node(&step, "if", 2.2, &is_claim), at(1, 1));
     canvas.connect(&calls, output, &step, 0);
 
     let claim = [nodes.create.clone(), script(&list, "listJobs")]
         .into_iter()
         .chain(nodes.claim);
     let record = [nodes.own, script(&decide, "decideOutcome"), nodes.save];
-    let rows = [add_row(canvas, claim, at(2, 0)), add_row(canvas, record, at(2, 1))];
-    let end = 2 + i64::try_from(rows[0].len()).unwrap_or_default();
+    let claim = add_row(canvas, claim, at(2, 1));
+    let end = 2 + i64::try_from(claim.len()).unwrap_or_default();
+    let rows = [claim, add_row(canvas, record, at(end - 3, 2))];
     // n8n pairs the reply's items with the caller's by way of the first input.
-    canvas.add(node(&join, "merge", 3.0, &json!({})), at(end, -1));
-    canvas.add(script(&reply, "reply"), at(end + 1, -1));
+    canvas.add(node(&join, "merge", 3.0, &json!({})), at(end, 0));
+    canvas.add(script(&reply, "reply"), at(end + 1, 0));
     canvas.connect(&calls, output, &join, 0);
     canvas.connect(&join, 0, &reply, 0);
     for (output, row) in rows.iter().enumerate() {
@@ -72,10 +74,10 @@ pub(super) fn add(canvas: &mut Canvas, store: &Store, table: &str) {
             1.0,
             &json!({"errorMessage": message}),
         )]),
-        at(0, 2),
+        at(0, 3),
     );
 
-    let note = json!({"content": note(store, table), "width": (end + 2) * STEP + 32, "height": TEXT_HEIGHT + 3 * ROW, "color": 7});
+    let note = json!({"content": note(store, table), "width": (end + 2) * STEP + 32, "height": TEXT_HEIGHT + 4 * ROW, "color": 7});
     canvas.add(
         node(&canvas.free_name("About claims"), "stickyNote", 1.0, &note),
         (left, top),
@@ -164,7 +166,8 @@ fn note(store: &Store, table: &str) -> String {
          `done`, or `review` if the write failed and may have taken effect. A repeated event gets the stored result. Jobs are kept for \
          {KEPT_DAYS} days.\n\n\
          **Sweep claims** moves a job that is still `pending` after {AGE_LIMIT_MINUTES} minutes to `review`, and fails with the list of jobs \
-         to review. Set an error workflow, so that a person is told. Nothing is resent by itself.\n\n\
+         to review. Set an error workflow, so that a person is told. Nothing is resent by itself. \
+         A copy of this workflow for other events needs a table of its own.\n\n\
          **To resume a job in review**\n\
          1. Look at the service whether the write took effect.\n\
          2. Set the row's `state` to `done` if it did, and to `retry` if not. Items that have a result are not written again.\n\

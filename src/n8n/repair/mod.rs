@@ -2,11 +2,12 @@
 //!
 //! This file chooses the smallest repair for each write. `event_id` finds what names an event. `in_place` adds a key or an upsert, and
 //! `retries` removes blind retries. `claim` puts three nodes beside a write, and `logic` adds what they share, with the nodes of `tables`.
-//! All edit the file through `canvas`.
+//! All edit the file through `canvas` and `expressions`.
 
 mod canvas;
 mod claim;
 mod event_id;
+mod expressions;
 mod in_place;
 mod logic;
 mod retries;
@@ -17,10 +18,11 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use twox_hash::XxHash3_128;
 
-use self::canvas::{Canvas, literal};
+use self::canvas::Canvas;
 use self::claim::Claim;
 use self::event_id::{EventId, EventIds};
 pub(crate) use self::event_id::{GivenId, UnclearId};
+use self::expressions::literal;
 pub(crate) use self::tables::Store;
 use super::claims::{TABLE_PREFIX, is_route, uses_claims};
 use super::flow::{name, service};
@@ -238,6 +240,10 @@ impl Planner<'_> {
             true => "",
             false => " + `:${$runIndex}:${$itemIndex}`",
         };
+        let place = ids
+            .scope()
+            .map_or_else(String::new, |scope| format!(" + ':' + encodeURIComponent({scope})"))
+            + place;
         let node: String = write.chars().filter(char::is_ascii_alphanumeric).take(30).collect();
         let number = self
             .guards
@@ -265,7 +271,7 @@ impl Planner<'_> {
         self.step(
             write,
             "key",
-            format!("{kind}sends an {header} made from {}. Retry On Fail is on", shown(ids)),
+            format!("{kind}sends an {header} made from {}", shown(ids)),
         );
         true
     }
@@ -279,7 +285,13 @@ impl Planner<'_> {
             .flow
             .node(&id.trigger)
             .is_some_and(|node| self.library.origin(node) == Origin::Sender);
-        let Some((upsert, column)) = in_place::as_upsert(self.canvas.node(write), &id.expression, may_race) else {
+        let (flow, types) = (self.guards.flow, self.guards.types);
+        // It would overwrite the row that another node adds for the same id.
+        let own = access(types, self.canvas.node(write));
+        let is_rival =
+            |node: &Value| name(node) != write && access(types, node).writes && access(types, node).shares(&own);
+        let upsert = in_place::as_upsert(flow, self.canvas.node(write), id, may_race);
+        let Some((upsert, column)) = upsert.filter(|_| !flow.nodes.iter().any(is_rival)) else {
             return false;
         };
         self.canvas.edit(write, |node| *node = upsert);

@@ -17,7 +17,7 @@ export function listJobs($) {
     if (id === '' || /\bundefined\b/.test(id)) {
       throw new Error(`This event has no id, so "${call.write}" was not run`);
     }
-    const job = `${call.write}: ${id}` + (call.round ? ` (round ${call.round + 1})` : '');
+    const job = `${call.write}: ${id}` + (call.from ? ` of ${call.from}` : '') + (call.round ? ` (round ${call.round + 1})` : '');
     const known = jobs.get(job) ?? { job, holder: `${call.execution}/${call.write}/${call.run}`, items: [] };
     known.items.push(index);
     jobs.set(job, known);

@@ -11,7 +11,7 @@ mod tables;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Map, Value};
 
-pub(super) use self::rows::{Samples, expressions};
+pub(super) use self::rows::{Samples, conditions, expressions};
 pub(super) use self::tables::{Table, table_name, tables};
 use super::flow::Flow;
 

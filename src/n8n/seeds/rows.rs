@@ -262,7 +262,7 @@ fn row<'g>(guards: Guards<'g>, node: &'g str, filter: &Row, person: usize, aims:
 }
 
 /// Returns the values that a node's own filter wants, by column.
-pub(super) fn conditions(node: &Value) -> Row {
+pub(in crate::n8n) fn conditions(node: &Value) -> Row {
     let parameters = &node["parameters"];
     let lookups = list(&parameters["filtersUI"]["values"])
         .map(|one| (text(&one["lookupColumn"]), json!(text(&one["lookupValue"]))));
