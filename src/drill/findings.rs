@@ -156,11 +156,15 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
     }
 }
 
-/// Returns the call that stands for another in a finding: the first of its node and operation, or of its group.
+/// Returns the call that stands for another in a finding: the first of its node, operation and kind of effect, or of its group.
 fn first_like(outcome: &DrillOutcome, call: usize) -> usize {
     let (calls, node) = (&outcome.baseline.calls, outcome.names[call].node());
     let is_same = |other: &usize| {
-        node.is_some() && outcome.names[*other].node() == node && calls[*other].request.is_like(&calls[call].request)
+        let [own, theirs] = [call, *other].map(|call| &outcome.baseline.main_effect(call).class);
+        node.is_some()
+            && outcome.names[*other].node() == node
+            && calls[*other].request.is_like(&calls[call].request)
+            && own == theirs
     };
     (0..=call).find(is_same).unwrap_or(calls[call].group)
 }
