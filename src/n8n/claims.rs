@@ -36,7 +36,14 @@ pub(super) fn stops_after_error(node: &Value) -> bool {
 
 /// Returns whether a node routes items by what the claim logic has put in them.
 pub(super) fn is_route(node: &Value) -> bool {
-    matches!(short_kind(node), "switch" | "if") && node["parameters"].to_string().contains(&format!("$json.{FIELD}"))
+    let parameters = &node["parameters"];
+    let conditions = parameters
+        .get("conditions")
+        .unwrap_or(&parameters["rules"]["values"][0]["conditions"]);
+    let read = conditions["conditions"][0]["leftValue"]
+        .as_str()
+        .and_then(|text| text.split_once("$json."));
+    read.is_some_and(|(_, field)| field.starts_with(FIELD))
 }
 
 /// Returns whether a node is one of those beside a write. Without a fault, they pass their items on as they are.

@@ -84,16 +84,12 @@ impl Flow {
 
     /// Returns the nodes that lead directly to a node. The way around a claimed write does not count, because it carries that write's items.
     pub(super) fn before(&self, name: &str) -> Vec<&str> {
-        let leads = |node: &&str| {
-            let position = self.outputs(node).iter().position(|next| next.contains(&name));
-            position.is_some_and(|output| {
-                output == 0
-                    || !self
-                        .node(node)
-                        .is_some_and(|node| short_kind(node) == "switch" && is_route(node))
-            })
+        let leads = |node: &&Value| {
+            let mut outputs = list(&self.connections[self::name(node)]["main"]);
+            let position = outputs.position(|ends| list(ends).any(|end| end["node"] == name));
+            position.is_some_and(|output| output == 0 || !(short_kind(node) == "switch" && is_route(node)))
         };
-        self.names().filter(leads).collect()
+        self.nodes.iter().filter(leads).map(self::name).collect()
     }
 
     /// Returns all nodes that lead to a node, the nearest first.

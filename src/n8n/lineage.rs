@@ -1,5 +1,7 @@
 //! Whose item a node reads: nodes that change nothing pass it on, and a Set node may copy its fields under other names.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::claims::is_claim_node;
@@ -18,8 +20,8 @@ pub(super) fn paths_in(flow: &Flow, reader: &str, reading: &Reading, name: &str)
             found.push(reading.path.clone());
         }
         let sets = flow
-            .by_name()
-            .into_iter()
+            .names()
+            .zip(&flow.nodes)
             .filter(|(set, _)| copies < MAX_COPIES && *set != name && *set != reader);
         let copied = sets.filter_map(|(set, node)| Some((set, copied(node, &reading)?, copies + 1)));
         open.extend(copied.filter(|(set, ..)| reads(set)));
@@ -69,13 +71,23 @@ fn copied(node: &Value, wanted: &Reading) -> Option<Reading> {
 
 /// Returns whether what `reader` reads is the item of `name`, perhaps passed on by nodes that change nothing.
 pub(super) fn comes_from(flow: &Flow, reader: &str, source: Option<&str>, name: &str) -> bool {
-    if let Some(source) = source {
-        return source == name || (passes(flow, source) && comes_from_before(flow, source, name, 0));
+    let (mut open, mut seen) = (
+        source.map_or_else(|| inputs(flow, reader), |source| vec![source]),
+        BTreeSet::new(),
+    );
+    while let Some(source) = open.pop() {
+        if source == name {
+            return true;
+        }
+        if seen.insert(source) && passes(flow, source) {
+            open.extend(inputs(flow, source));
+        }
     }
-    comes_from_before(flow, reader, name, 0)
+    false
 }
 
-fn comes_from_before(flow: &Flow, reader: &str, name: &str, depth: usize) -> bool {
+/// Returns the nodes whose items a node gets.
+fn inputs<'f>(flow: &'f Flow, reader: &str) -> Vec<&'f str> {
     let mut before = flow.before(reader);
     // A script may pass on the items of any node.
     let script = flow
@@ -83,7 +95,7 @@ fn comes_from_before(flow: &Flow, reader: &str, name: &str, depth: usize) -> boo
         .and_then(|node| node["parameters"]["jsCode"].as_str())
         .filter(|_| !before.is_empty());
     let is_taken = |other: &&str| {
-        script.is_some_and(|script| {
+        script.filter(|script| script.contains(other)).is_some_and(|script| {
             ['\'', '"'].iter().any(|quote| {
                 ["all(", "itemMatching("]
                     .iter()
@@ -93,18 +105,14 @@ fn comes_from_before(flow: &Flow, reader: &str, name: &str, depth: usize) -> boo
     };
     before.extend(flow.names().filter(is_taken));
     // A tool reads what its agent got.
-    let before = if before.is_empty() {
+    if before.is_empty() {
         flow.names()
             .filter(|agent| flow.helpers(agent).contains(&reader))
             .flat_map(|agent| flow.before(agent))
             .collect()
     } else {
         before
-    };
-    depth < 20
-        && before
-            .into_iter()
-            .any(|source| source == name || (passes(flow, source) && comes_from_before(flow, source, name, depth + 1)))
+    }
 }
 
 /// Returns whether a node gives on its items as they are.
