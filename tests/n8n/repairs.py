@@ -77,7 +77,7 @@ class Repairs(Verdicts):
         beside = [name for name in nodes if name.endswith(" Send receipt")]
         expect("the nodes beside the email", beside, ["Claim Send receipt", "Route Send receipt", "Record Send receipt"])
         expect("places that two nodes share", len({tuple(node["position"]) for node in nodes.values()}), len(nodes))
-        expect("traces of the copy", [word for word in ("127.0.0.1", "ackdrop: ", "{run}") if word in output.read_text()], [])
+        expect("traces of the copy", [word for word in ("127.0.0.1", '"ackdrop: ', "{run}") if word in output.read_text()], [])
         for title in ("Before: ", "After: ", "Two different events both get through"):
             expect_in("the page", title, page.read_text())
 

@@ -234,7 +234,7 @@ impl RepairReport {
             if !items.is_empty() {
                 let _ = write!(
                     page,
-                    "<h2>{title}</h2>\n<ul class=\"workflows\">\n{}</ul>\n",
+                    "<h2 class=\"part\">{title}</h2>\n<ul class=\"workflows\">\n{}</ul>\n",
                     items.iter().map(item).collect::<String>()
                 );
             }
@@ -271,19 +271,20 @@ impl RepairReport {
         for note in &self.all_notes() {
             let _ = writeln!(page, "<p class=\"remark\"><b>Note:</b> {}</p>", escaped(note));
         }
-        page += "</main>\n";
+        let mut reports = String::new();
         for (label, drills) in [("Before", &self.before)]
             .into_iter()
             .chain(self.after.iter().map(|(after, _)| ("After", after)))
         {
             for (number, (subject, outcome)) in (1..).zip(drills.drills()) {
-                page += &set::section(
+                reports += &set::section(
                     &format!("{label}{number}"),
                     &format!("{label}: {}", subject.title()),
                     outcome,
                 );
             }
         }
+        page = format!("{page}</main>\n<div class=\"open\">\n{reports}</div>\n");
         document(sentence, &today(), &page)
     }
 }

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::expressions::{literal, reference};
+use super::given_id::{GivenId, UNSTABLE};
 use crate::n8n::event::{compared, read_paths};
 use crate::n8n::flow::{list, name, service, text};
 use crate::n8n::fork::{ABSENT, is_fork};
@@ -12,20 +13,6 @@ use crate::n8n::seeds::conditions;
 use crate::n8n::store::{Guards, access, uses_server};
 use crate::n8n::values::{is_id_word, words};
 
-/// What differs between two deliveries of one event.
-const UNSTABLE: [&str; 11] = [
-    "$execution",
-    "$now",
-    "$today",
-    "Date.now",
-    "new Date()",
-    "DateTime.now",
-    "DateTime.local",
-    "random",
-    "randomItem",
-    "$runIndex",
-    "submittedAt",
-];
 /// The things of which one event has its own. A customer, a chat or a product is in many events.
 const EVENT_WORDS: [&str; 15] = [
     "event",
@@ -50,58 +37,6 @@ const KIND_WORDS: [&str; 8] = ["status", "state", "type", "event", "action", "to
 const PARTY_WORDS: [&str; 11] = [
     "customer", "user", "chat", "channel", "account", "client", "sender", "contact", "team", "phone", "api",
 ];
-
-/// The expression of `--id`, as JavaScript.
-#[derive(Clone, Debug)]
-pub(crate) struct GivenId(String);
-
-impl std::str::FromStr for GivenId {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let text = text.trim().trim_start_matches('=').trim();
-        let (mut parts, mut values) = (Vec::new(), Vec::new());
-        let mut rest = text;
-        while let Some((before, after)) = rest.split_once("{{") {
-            let (inner, after) = after.split_once("}}").ok_or("a {{ has no }}")?;
-            parts.extend((!before.is_empty()).then(|| literal(before)));
-            parts.push(inner.trim().to_owned());
-            values.push(inner.trim());
-            rest = after;
-        }
-        let is_path =
-            text.starts_with(char::is_alphabetic) && text.chars().all(|c| c.is_alphanumeric() || "._".contains(c));
-        let script = match &parts[..] {
-            [] if is_path => format!("$json.{text}"),
-            [] => text.to_owned(),
-            [only] if rest.is_empty() => only.clone(),
-            // Without one of its values, or with only empty ones, there is no id.
-            _ => format!(
-                "([{0}].every(value => value != null) && [{0}].join('') ? [{1}, {2}].join('') : undefined)",
-                values.join(", "),
-                parts.join(", "),
-                literal(rest)
-            ),
-        };
-        let allowed = "write an expression for a field of the event, such as '$json.body.order_id', in single quotes";
-        match UNSTABLE.iter().find(|word| script.contains(*word)) {
-            Some(word) => Err(format!("{word} differs when the event comes again; {allowed}")),
-            None if script.is_empty() || script.starts_with('.') || script.contains("}}") => Err(allowed.to_owned()),
-            None => Ok(Self(script)),
-        }
-    }
-}
-
-impl GivenId {
-    pub(crate) fn script(&self) -> &str {
-        &self.0
-    }
-
-    /// Returns it with a node's item in the place of `$json`.
-    fn at(&self, item: &str) -> String {
-        self.0.replace("$json", &format!("{item}.json"))
-    }
-}
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct EventId {
@@ -391,7 +326,7 @@ fn accessor(path: &[Step]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{GivenId, Step, names_event};
+    use super::{Step, names_event};
 
     #[test]
     fn only_a_field_that_one_event_has_for_itself_is_clear() {
@@ -427,28 +362,6 @@ mod tests {
             "body.webhook_id",
         ] {
             assert!(!is_clear(path), "{path}");
-        }
-    }
-
-    #[test]
-    fn an_id_may_be_written_in_each_usual_way_but_must_be_stable() {
-        let read = |text: &str| text.parse::<GivenId>().map(|id| id.at("E"));
-        for text in ["$json.body.a", "body.a", "{{ $json.body.a }}", "={{$json.body.a}}"] {
-            assert_eq!(read(text).unwrap(), "E.json.body.a", "{text}");
-        }
-        assert_eq!(
-            read("{{ $json.a }}-{{ $json.b }}").unwrap(),
-            "([E.json.a, E.json.b].every(value => value != null) && [E.json.a, E.json.b].join('') ? [E.json.a, '-', E.json.b, ''].join('') : undefined)"
-        );
-        for text in [
-            "$execution.id",
-            "{{ $now }}",
-            "Math.random()",
-            "",
-            ".body.a",
-            "{{ $json.a",
-        ] {
-            assert!(read(text).is_err(), "{text}");
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Patches the owner's workflow so that the writes which a drill saw twice happen once. Nothing here runs n8n.
 //!
-//! This file chooses the smallest repair for each write. `event_id` finds what names an event. `in_place` adds a key or an upsert, and
+//! This file chooses the smallest repair for each write. `event_id` finds what names an event, unless there is a `given_id`.
+//! `in_place` adds a key or an upsert, and
 //! `retries` removes blind retries. `claim` puts three nodes beside a write, and `logic` adds what they share, with the nodes of `tables`.
 //! All edit the file through `canvas` and `expressions`.
 
@@ -8,6 +9,7 @@ mod canvas;
 mod claim;
 mod event_id;
 mod expressions;
+mod given_id;
 mod in_place;
 mod logic;
 mod retries;
@@ -20,9 +22,10 @@ use twox_hash::XxHash3_128;
 
 use self::canvas::Canvas;
 use self::claim::Claim;
+pub(crate) use self::event_id::UnclearId;
 use self::event_id::{EventId, EventIds};
-pub(crate) use self::event_id::{GivenId, UnclearId};
 use self::expressions::literal;
+pub(crate) use self::given_id::GivenId;
 pub(crate) use self::tables::Store;
 use super::claims::{TABLE_PREFIX, is_route, uses_claims};
 use super::flow::{name, service};

@@ -1,0 +1,97 @@
+//! The expression of `--id`.
+
+use super::expressions::literal;
+
+/// What differs between two deliveries of one event.
+pub(super) const UNSTABLE: [&str; 11] = [
+    "$execution",
+    "$now",
+    "$today",
+    "Date.now",
+    "new Date()",
+    "DateTime.now",
+    "DateTime.local",
+    "random",
+    "randomItem",
+    "$runIndex",
+    "submittedAt",
+];
+
+/// An id as JavaScript, in which `$json` is the event.
+#[derive(Clone, Debug)]
+pub(crate) struct GivenId(pub(super) String);
+
+impl std::str::FromStr for GivenId {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let text = text.trim().trim_start_matches('=').trim();
+        let (mut parts, mut values) = (Vec::new(), Vec::new());
+        let mut rest = text;
+        while let Some((before, after)) = rest.split_once("{{") {
+            let (inner, after) = after.split_once("}}").ok_or("a {{ has no }}")?;
+            parts.extend((!before.is_empty()).then(|| literal(before)));
+            parts.push(inner.trim().to_owned());
+            values.push(inner.trim());
+            rest = after;
+        }
+        let is_path =
+            text.starts_with(char::is_alphabetic) && text.chars().all(|c| c.is_alphanumeric() || "._".contains(c));
+        let script = match &parts[..] {
+            [] if is_path => format!("$json.{text}"),
+            [] => text.to_owned(),
+            [only] if rest.is_empty() => only.clone(),
+            // Without one of its values, or with only empty ones, there is no id.
+            _ => format!(
+                "([{0}].every(value => value != null) && [{0}].join('') ? [{1}, {2}].join('') : undefined)",
+                values.join(", "),
+                parts.join(", "),
+                literal(rest)
+            ),
+        };
+        let allowed = "write an expression for a field of the event, such as '$json.body.order_id', in single quotes";
+        match UNSTABLE.iter().find(|word| script.contains(*word)) {
+            Some(word) => Err(format!("{word} differs when the event comes again; {allowed}")),
+            None if script.is_empty() || script.starts_with('.') || script.contains("}}") => Err(allowed.to_owned()),
+            None => Ok(Self(script)),
+        }
+    }
+}
+
+impl GivenId {
+    pub(crate) fn script(&self) -> &str {
+        &self.0
+    }
+
+    /// Returns it with a node's item in the place of `$json`.
+    pub(super) fn at(&self, item: &str) -> String {
+        self.0.replace("$json", &format!("{item}.json"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::GivenId;
+
+    #[test]
+    fn an_id_may_be_written_in_each_usual_way_but_must_be_stable() {
+        let read = |text: &str| text.parse::<GivenId>().map(|id| id.at("E"));
+        for text in ["$json.body.a", "body.a", "{{ $json.body.a }}", "={{$json.body.a}}"] {
+            assert_eq!(read(text).unwrap(), "E.json.body.a", "{text}");
+        }
+        assert_eq!(
+            read("{{ $json.a }}-{{ $json.b }}").unwrap(),
+            "([E.json.a, E.json.b].every(value => value != null) && [E.json.a, E.json.b].join('') ? [E.json.a, '-', E.json.b, ''].join('') : undefined)"
+        );
+        for text in [
+            "$execution.id",
+            "{{ $now }}",
+            "Math.random()",
+            "",
+            ".body.a",
+            "{{ $json.a",
+        ] {
+            assert!(read(text).is_err(), "{text}");
+        }
+    }
+}
