@@ -202,18 +202,21 @@ impl DrillOutcome {
         }
     }
 
-    /// Returns whether a sweeper wrote anything in any run.
+    /// Returns whether a sweeper wrote anything in any run, or tried to claim a job.
     pub(crate) fn has_swept(&self) -> bool {
         let mut runs = self
             .results
             .iter()
             .map(|result| &result.run)
             .chain([&self.baseline.run]);
-        runs.any(|run| {
-            run.requests
-                .iter()
-                .any(|request| request.wrote() && run.reason_of(request.id) == TryReason::Sweep)
-        })
+        self.insight
+            .as_ref()
+            .is_some_and(|insight| insight.has_sweeper_claimed())
+            || runs.any(|run| {
+                run.requests
+                    .iter()
+                    .any(|request| request.wrote() && run.reason_of(request.id) == TryReason::Sweep)
+            })
     }
 
     /// Adds a result, in place of an earlier one of its scenario.

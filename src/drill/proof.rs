@@ -115,6 +115,9 @@ fn compare(old: &[Expected], new: &[Expected], [old_run, new_run]: [&str; 2], wh
         let (best, name) = (scores.max(), CallName::of_effect(effect, old_run).title());
         match best.map(|(score, at)| (score.fits(), left.remove(at))) {
             Some((true, _)) => {}
+            // An upsert has the same values at other places.
+            Some((false, other))
+                if !other.request.is_like(&effect.request) && pattern.words().is_subset(&other.signature.words()) => {}
             Some((false, _)) => differences.push(format!("{name} has other content{when}.")),
             None => differences.push(format!("{name} is missing{when}.")),
         }

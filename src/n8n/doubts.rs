@@ -7,6 +7,7 @@ use time::OffsetDateTime;
 
 use super::bundle::Entry;
 use super::change::{Change, ChangeKind};
+use super::claims::is_claim;
 use super::flow::{continues, name, service, text};
 use super::insight::{Insight, Node, quoted};
 use super::store::{is_unexplained, uses_server};
@@ -189,7 +190,8 @@ impl Insight {
                 && !is_update
                 && (own == theirs || (own.contains("{{") && theirs.contains("{{") && !one.has_timeout()))
         };
-        let is_idle = !sweepers.iter().any(|node| self.has_run(node.member, node.name()));
+        let is_idle =
+            !self.has_sweeper_claimed() && !sweepers.iter().any(|node| self.has_run(node.member, node.name()));
         let resend = sweepers
             .iter()
             .find(|node| is_idle && worker.iter().any(|write| is_like(node, write)))?;
@@ -197,6 +199,16 @@ impl Insight {
             "The sweeper found no job, and {} may send one again. Set its age limit to 0 for the drill.",
             quoted(resend.name())
         ))
+    }
+
+    /// Returns whether a sweeper of the owner's has had a job, although a claim may have kept it from its write.
+    pub(crate) fn has_sweeper_claimed(&self) -> bool {
+        self.bundle.own_sweepers().any(|entry| {
+            let flow = &self.bundle.members[entry.member].flow;
+            flow.from(&entry.node)
+                .into_iter()
+                .any(|node| flow.node(node).is_some_and(is_claim) && self.has_run(entry.member, node))
+        })
     }
 
     pub(super) fn has_run(&self, member: usize, node: &str) -> bool {
