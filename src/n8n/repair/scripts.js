@@ -62,7 +62,7 @@ export function reply($, $input) {
   const rows = inputs.map(({ json }) => json).filter(row => row.job && row.state);
   /** @type {(call: Json, pairedItem: number) => Item} */
   const unchanged = ({ item, binary }, pairedItem) => ({ json: item, ...(binary && { binary }), pairedItem });
-  const { step, write, onError, execution, canWait, isAwaited } = calls[0];
+  const { step, write, onError, execution } = calls[0];
 
   if (step === 'record') {
     const failed = calls.find(call => call.failed && !call.item.ackdrop);
@@ -72,21 +72,13 @@ export function reply($, $input) {
       // n8n would cut the message at a colon.
       throw new Error(`"${write}" failed (${error}), and may have taken effect. In review - ${jobs}`.replaceAll(':', ''));
     }
-    /** @type {(stored: Json) => Json[]} */
-    const resultsOf = ({ results, job, position }) => {
-      if (!job) return results;
-      const row = $('{own}').all().find(({ json }) => json.job === job)?.json;
-      if (row?.state === 'pending') throw new Error(`"${write}" must run first, so keep it above its Record node`);
-      return JSON.parse(row?.results || '[]')[position] ?? [];
-    };
     return calls.flatMap((call, pairedItem) => {
-      if (call.item.ackdrop) return resultsOf(call.item.ackdrop).map(json => ({ json, pairedItem }));
-      return isAwaited || (call.failed && onError === 'continueErrorOutput') ? [] : [unchanged(call, pairedItem)];
+      if (call.item.ackdrop) return [call.item.ackdrop.results].flat().map(json => ({ json, pairedItem }));
+      return call.failed && onError === 'continueErrorOutput' ? [] : [unchanged(call, pairedItem)];
     });
   }
 
   const replies = calls.map(unchanged);
-  const awaited = new Map();
   const jobs = $('{list}').all().map(({ json }) => json);
   const found = jobs.length ? $('{find}').all().map(({ json }) => json) : [];
   for (const { job, holder, items } of jobs) {
@@ -101,20 +93,11 @@ export function reply($, $input) {
     const positions = items;
     const isRepeat = positions.every((_, position) => results[position]);
     positions.forEach((index, position) => {
-      if (isWon && (isRepeat || !results[position])) {
-        awaited.set(index, { json: { ackdrop: { state: 'done', job, position } }, pairedItem: index });
-        return;
-      }
-      const hasResult = isWon || row.state === 'done';
-      const ackdrop = hasResult ? { state: 'done', results: results[position] ?? [{}] } : { state: 'unfinished', job };
+      if (isWon && (isRepeat || !results[position])) return;
+      const isDone = isWon || row.state === 'done';
+      const ackdrop = isDone ? { state: 'done', results: results[position] ?? [{}] } : { state: 'unfinished', job };
       replies[index] = { json: { ackdrop }, pairedItem: index };
     });
   }
-  /** @type {(reply: Item) => boolean} */
-  const isDone = ({ json }) => json.ackdrop?.state === 'done';
-  if (!canWait || awaited.size === 0 || !replies.some(isDone)) return replies;
-  // Some items are done and some new. The new ones are written first, and then all go on together and in their order.
-  const held = { json: { ackdrop: { state: 'held' } } };
-  const first = replies.map((reply, pairedItem) => (reply.json.ackdrop ? { ...held, pairedItem } : reply));
-  return [...first, ...replies.map((reply, index) => awaited.get(index) ?? reply).filter(isDone)];
+  return replies;
 }
