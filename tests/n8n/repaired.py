@@ -38,7 +38,11 @@ class Instance(lab.World):
         self.workers = []
         for _ in range(2 if self.redis else 0):
             port, broker = str(lab.free_port()), str(lab.free_port())
-            health = {"QUEUE_HEALTH_CHECK_ACTIVE": "true", "QUEUE_HEALTH_CHECK_PORT": port, "N8N_WORKER_SERVER_ADDRESS": "127.0.0.1"}
+            health = {
+                "QUEUE_HEALTH_CHECK_ACTIVE": "true",
+                "QUEUE_HEALTH_CHECK_PORT": port,
+                "N8N_WORKER_SERVER_ADDRESS": "127.0.0.1",
+            }
             env = {**self.env(), **health, "N8N_RUNNERS_BROKER_PORT": broker}
             self.workers.append(self.lab.spawn("worker", [self.lab.node, self.lab.n8n, "worker", "--concurrency=1"], env=env))
             lab.until("a worker", lambda port=port: lab.ask(f"http://127.0.0.1:{port}/healthz/readiness")[0] == 200)
@@ -109,12 +113,16 @@ class Instance(lab.World):
         self.begin()
         self.fault(mode=f"hold-{point}-commit", provider="smtp", on=1)
         with ThreadPoolExecutor(1) as pool:
-            pool.submit(lab.ask, self.hook("order"), {"order": point, "amount": 1000, "email": "b@example.com", **CUSTOMER}, timeout=15)
+            pool.submit(
+                lab.ask, self.hook("order"), {"order": point, "amount": 1000, "email": "b@example.com", **CUSTOMER}, timeout=15
+            )
             lab.until("the held email", lambda: self.admin("_holds")["holds"])
             self.crash()
         self.until_listening("order")
         self.order(point)
-        expect("the state and the emails", ([row["state"] for row in self.rows(job)], self.counts("message")), (["pending"], (sent,)))
+        expect(
+            "the state and the emails", ([row["state"] for row in self.rows(job)], self.counts("message")), (["pending"], (sent,))
+        )
         self.rows(job, claimedAt="2020-01-01T00:00:00Z")
         lab.until("the review", lambda: self.rows(job)[0]["state"] == "review")
         lab.until("the sweeper's message", lambda: f"Please review: {job}" in self.errors())
@@ -125,7 +133,9 @@ class Instance(lab.World):
 
     def errors(self):
         wanted = lab.urllib.parse.quote(json.dumps({"workflowId": self.flow_id, "status": ["error"]}))
-        return "".join(self.rest(f"executions/{one['id']}")["data"] for one in self.rest(f"executions?filter={wanted}")["results"])
+        return "".join(
+            self.rest(f"executions/{one['id']}")["data"] for one in self.rest(f"executions?filter={wanted}")["results"]
+        )
 
     def killed_after(self):
         """a kill between the email and its record ends in review, and `done` completes the job without another"""
@@ -136,7 +146,7 @@ class Instance(lab.World):
         self.killed("before", "retry", 0)
 
     def tickets(self):
-        """of three emails with attachments only the failed one is sent on `retry`, and the loop behind them gets the right items"""
+        """of three emails with attachments `retry` sends only the failed one, and the loop behind them gets the right items"""
         self.begin()
         guests = [{"email": f"{seat}@example.com", "seat": seat, "kind": "plain" if seat == "b" else "gift"} for seat in "abc"]
         self.post("tickets", order="whole", guests=guests)
