@@ -161,7 +161,7 @@ def main():
     flows.node(retried, 'Google Sheets').update(retryOnFail=True, maxTries=3, waitBetweenTries=1000)
     everything = [*originals.values(), *variants(originals), *tests.values(), retried, *(mutant.made(originals) for mutant in mutants.ALL)]
     with lab.Lab(os.environ['SUITE_BIN'], options.node, options.n8n, options.postgres, options.keep) as here:
-        steady_world = lab.World(here, 'steady', everything, asleep={'stripe-trigger': trigger, 'scheduled': scheduled})
+        steady_world = lab.World(here, 'steady', everything, asleep={'stripe-trigger': trigger, 'scheduled': scheduled}, has_stock_node='l' in options.only)
         killed_world = lab.World(here, 'killed', [*originals.values(), tests['wait']])
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             running = [pool.submit(run_steady, steady_world, book, options), pool.submit(run_killed, killed_world, book, options)]

@@ -20,6 +20,7 @@ import urllib.request
 
 HERE = pathlib.Path(__file__).parent
 SOURCE = HERE.parent.parent / 'docker' / 'n8n'
+NODE_PATCH = HERE.resolve().parent.parent / 'src' / 'n8n' / 'loopback.cjs'
 OWNER = {'emailOrLdapLoginId': 'owner@n8n.test', 'password': 'Lab-Passw0rd'}
 # Where the lab without Docker listens, and the variables that choose other ports.
 USUAL = {'n8n': ('N8N_PORT', 5678), 'http': ('HTTP_PORT', 8080), 'smtp': ('SMTP_PORT', 1025), 'postgres': ('POSTGRES_PORT', 54329)}
@@ -161,7 +162,8 @@ def end(process):
 class World:
     """Is one n8n with databases of its own, in a scope of ackdrop that has its name."""
 
-    def __init__(self, lab, name, workflows, asleep=None, port=None):
+    def __init__(self, lab, name, workflows, asleep=None, port=None, has_stock_node=False):
+        self.has_stock_node = has_stock_node
         self.lab, self.name, self.workflows = lab, name, workflows
         # Workflows that a case activates for itself, by name.
         self.asleep = asleep or {}
@@ -196,6 +198,9 @@ class World:
             'NODE_EXTRA_CA_CERTS': self.lab.folder / 'ca' / 'ca.pem',
             'PATH': f'{self.lab.node.parent}:{os.environ["PATH"]}', 'HOME': home,
         }
+        # Node drops a tunnel whenever it is descheduled for longer than --tunnel-delay, as beside other suites.
+        if not self.has_stock_node:
+            own['NODE_OPTIONS'] = f'--require={json.dumps(str(NODE_PATCH))}'
         return {**settings(), **{name: str(value) for name, value in own.items()}}
 
     def cli(self, *arguments):
