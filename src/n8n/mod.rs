@@ -47,6 +47,7 @@ mod stage;
 mod store;
 mod sweepers;
 mod values;
+mod vendors;
 mod watch;
 mod workflow;
 
