@@ -158,10 +158,9 @@ class Instance(lab.World):
         job = "Send ticket: 17"
         expect("in review", (self.counts("message", "delivery"), self.rows(job)[0]["state"]), ((2, 0), "review"))
         self.rows(job, state="retry")
-        responses = [self.post("tickets", order="17", guests=guests) for _ in range(2)]
-        # The resumed item goes on apart from those that were done.
-        expect("the responses", responses, [(200, {"guests": 1}), (200, {"guests": 3})])
-        expect("emails and gifts", self.counts("message", "delivery"), (3, 2))
+        for _ in range(2):
+            expect("the response", self.post("tickets", order="17", guests=guests), (200, {"guests": 3}))
+            expect("emails and gifts", self.counts("message", "delivery"), (3, 2))
         for seat in "abc":
             [email] = self.admin(f"_mail?to={seat}@example.com")["mails"]
             expect_in("the attachment", f"{seat}.txt", str(self.admin(f"_mail/{email['id']}/raw")))

@@ -66,7 +66,12 @@ impl Claim {
 
         let (x, y) = canvas.position(write);
         canvas.make_room((x, y), 3, &next);
-        canvas.add(call(&claim, &self.claim_fields()), (x, y));
+        // Only in this order does n8n finish the upper branch, which has the write, before it begins the lower one.
+        let can_wait = (canvas.json["settings"]["executionOrder"] == "v1").then(|| ("canWait", "true".to_owned()));
+        canvas.add(
+            call(&claim, &[self.claim_fields(), can_wait.into_iter().collect()].concat()),
+            (x, y),
+        );
         canvas.add(router(&route), (x + STEP, y));
         canvas.add(
             call(&record, &self.record_fields(&own, &claim, &route, on_error)),
@@ -129,6 +134,13 @@ impl Claim {
             ("write", literal(&self.job)),
             ("run", format!("$node[{}].runIndex", literal(claim))),
             ("onError", literal(on_error)),
+            (
+                "isAwaited",
+                format!(
+                    "!$itemIndex && {}.all(1).some(item => item.json.{FIELD}.job)",
+                    reference(route)
+                ),
+            ),
             ("failed", failed.join("\n    || ")),
             (
                 "sent",

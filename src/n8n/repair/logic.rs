@@ -29,12 +29,18 @@ pub(super) fn add(canvas: &mut Canvas, store: &Store, table: &str) {
     ]
     .map(|name| canvas.free_name(name));
     let (nodes, find) = (store.nodes(table, &reference(&list)), canvas.free_name(FIND));
+    let own = canvas.free_name(name(&nodes.own));
     let script = |name: &str, function: &str| {
-        let text = [("{calls}", &step), ("{list}", &list), ("{find}", &find)]
-            .into_iter()
-            .fold(body_of(function), |text, (place, name)| {
-                text.replace(&format!("$('{place}')"), &reference(name))
-            });
+        let text = [
+            ("{calls}", &step),
+            ("{list}", &list),
+            ("{find}", &find),
+            ("{own}", &own),
+        ]
+        .into_iter()
+        .fold(body_of(function), |text, (place, name)| {
+            text.replace(&format!("$('{place}')"), &reference(name))
+        });
         node(name, "code", 2.0, &json!({"jsCode": text}))
     };
     let is_claim = json!({"conditions": equals(&format!("$json.{FIELD}.step"), "claim"), "options": {}});

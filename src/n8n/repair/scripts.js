@@ -1,7 +1,7 @@
 // The Code nodes of the claim logic. Each gets the body of a function, with the names of nodes in the places of `{…}`.
 
 /** @typedef {any} Json */
-/** @typedef {{ json: Json, binary?: object, pairedItem?: number }} Item */
+/** @typedef {{ json: Json, binary?: object, pairedItem?: number | { item: number } }} Item */
 /** @typedef {{ all: (output?: number) => Item[] }} Node */
 /** @typedef {(name: string) => Node} Nodes */
 
@@ -60,9 +60,12 @@ export function reply($, $input) {
   const inputs = $input.all();
   const calls = inputs.filter(({ json }) => json.ackdrop).map(({ json, binary }) => ({ ...json.ackdrop, binary }));
   const rows = inputs.map(({ json }) => json).filter(row => row.job && row.state);
-  /** @type {(call: Json, pairedItem: number) => Item} */
-  const unchanged = ({ item, binary }, pairedItem) => ({ json: item, ...(binary && { binary }), pairedItem });
-  const { step, write, onError, execution } = calls[0];
+  // The caller takes a bare 0 for an item that is not paired.
+  /** @type {(json: Json, item: number) => Item} */
+  const paired = (json, item) => ({ json, pairedItem: { item } });
+  /** @type {(call: Json, index: number) => Item} */
+  const unchanged = ({ item, binary }, index) => ({ ...paired(item, index), ...(binary && { binary }) });
+  const { step, write, onError, execution, canWait, isAwaited } = calls[0];
 
   if (step === 'record') {
     const failed = calls.find(call => call.failed && !call.item.ackdrop);
@@ -72,13 +75,22 @@ export function reply($, $input) {
       // n8n would cut the message at a colon.
       throw new Error(`"${write}" failed (${error}), and may have taken effect. In review - ${jobs}`.replaceAll(':', ''));
     }
-    return calls.flatMap((call, pairedItem) => {
-      if (call.item.ackdrop) return [call.item.ackdrop.results].flat().map(json => ({ json, pairedItem }));
-      return call.failed && onError === 'continueErrorOutput' ? [] : [unchanged(call, pairedItem)];
+    /** @type {(stored: Json) => Json[]} */
+    const resultsOf = ({ results, job, position }) => {
+      if (!job) return results;
+      const row = $('{own}').all().find(({ json }) => json.job === job)?.json;
+      if (row?.state === 'pending') throw new Error(`"${write}" must run first, so keep it above its Record node`);
+      // A failed item goes on as it would without the others.
+      return JSON.parse(row?.results || '[]')[position] ?? (onError === 'continueRegularOutput' ? [{ error: 'In review' }] : []);
+    };
+    return calls.flatMap((call, index) => {
+      if (call.item.ackdrop) return resultsOf(call.item.ackdrop).map(json => paired(json, index));
+      return isAwaited || (call.failed && onError === 'continueErrorOutput') ? [] : [unchanged(call, index)];
     });
   }
 
   const replies = calls.map(unchanged);
+  const awaited = new Map();
   const jobs = $('{list}').all().map(({ json }) => json);
   const found = jobs.length ? $('{find}').all().map(({ json }) => json) : [];
   for (const { job, holder, items } of jobs) {
@@ -93,11 +105,19 @@ export function reply($, $input) {
     const positions = items;
     const isRepeat = positions.every((_, position) => results[position]);
     positions.forEach((index, position) => {
-      if (isWon && (isRepeat || !results[position])) return;
-      const isDone = isWon || row.state === 'done';
-      const ackdrop = isDone ? { state: 'done', results: results[position] ?? [{}] } : { state: 'unfinished', job };
-      replies[index] = { json: { ackdrop }, pairedItem: index };
+      if (isWon && (isRepeat || !results[position])) {
+        awaited.set(index, paired({ ackdrop: { state: 'done', job, position } }, index));
+        return;
+      }
+      const hasResult = isWon || row.state === 'done';
+      const ackdrop = hasResult ? { state: 'done', results: results[position] ?? [{}] } : { state: 'unfinished', job };
+      replies[index] = paired({ ackdrop }, index);
     });
   }
-  return replies;
+  /** @type {(reply: Item) => boolean} */
+  const isDone = ({ json }) => json.ackdrop?.state === 'done';
+  if (!canWait || awaited.size === 0 || !replies.some(isDone)) return replies;
+  // Some items are done and some new. The new ones are written first, and then all go on together and in their order.
+  const first = replies.map((reply, index) => (isDone(reply) ? paired({ ackdrop: { state: 'held' } }, index) : reply));
+  return [...first, ...replies.map((reply, index) => awaited.get(index) ?? reply).filter(isDone)];
 }
