@@ -5,16 +5,13 @@ use super::outcome::{DrillOutcome, ScenarioResult};
 use super::verdict::Duplicate;
 use crate::n8n::{Insight, RepeatedWrite, Repetition};
 
-/// Returns the duplicates for which `ackdrop fix` has a repair, each once.
+/// Returns the duplicates for which `ackdrop fix` has a repair, each once. A claim holds whether or not a replaced guard does, so those
+/// behind one are among them.
 pub(crate) fn repeated_writes(outcome: &DrillOutcome) -> Vec<RepeatedWrite> {
     let mut all = Vec::new();
     for result in &outcome.results {
-        for one in result
-            .judgement
-            .duplicates
-            .iter()
-            .filter_map(|duplicate| repeated_write(outcome, result, duplicate))
-        {
+        let duplicates = result.judgement.duplicates.iter().chain(&result.judgement.behind_guard);
+        for one in duplicates.filter_map(|duplicate| repeated_write(outcome, result, duplicate)) {
             all.extend((!all.contains(&one)).then_some(one));
         }
     }
@@ -35,10 +32,10 @@ fn repeated_write(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &D
             Repetition::Sweeper(other)
         }
         (_, Some(node)) => Repetition::Retry(Insight::own_name(node)?),
-        _ if is_same_try => insight
-            .site_at(times.1)
-            .filter(|other| *other == site)
-            .map(|_| Repetition::Loop)?,
+        _ if is_same_try => match insight.site_at(times.1)? {
+            other if other == site => Repetition::Loop,
+            other => Repetition::Resend(other.node),
+        },
         _ => Repetition::SecondRun,
     };
     let place = repeat

@@ -238,8 +238,9 @@ pub(super) fn masked(text: &str) -> String {
             None => first.len_utf8(),
         };
         let (word, behind) = rest.split_at(length);
-        let has_digit = word.contains(|c: char| c.is_ascii_digit());
-        masked.push_str(if has_digit { "#" } else { word });
+        // n8n signs messages with a link to the workflow, and one in sixteen of its ids has no digit.
+        let is_id = word.contains(|c: char| c.is_ascii_digit()) || (length == 16 && masked.ends_with("/workflow/"));
+        masked.push_str(if is_id { "#" } else { word });
         rest = behind;
     }
     masked
@@ -300,6 +301,13 @@ mod tests {
     fn a_uuid_is_masked_whatever_its_groups_begin_with() {
         let uuid = |group: &str| masked(&format!("key 0f8fad5b-{group}-469f-a165-70867728950e."));
         assert_eq!([uuid("1234"), uuid("a234"), uuid("abcd")], ["key #."; 3]);
+    }
+
+    #[test]
+    fn the_id_in_a_link_to_a_workflow_is_masked_without_a_digit() {
+        let link = |id: &str| masked(&format!("<http://n8n.test/workflow/{id}?utm_source=n8n>"));
+        assert_eq!(link("aBcDeFgHiJkLmNoP"), link("aBcDeFgH1JkLmNoP"));
+        assert_ne!(link("orders"), link("refunds"));
     }
 
     #[test]

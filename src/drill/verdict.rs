@@ -44,6 +44,8 @@ pub(super) struct Judgement {
     /// How often each call of the baseline took effect.
     pub(super) counts: Vec<usize>,
     pub(super) duplicates: Vec<Duplicate>,
+    /// The duplicates that do not count, because a replaced guard might have prevented them.
+    pub(super) behind_guard: Vec<Duplicate>,
     pub(super) doubt: Option<Doubt>,
     pub(super) loss: Option<Loss>,
     /// The calls that never took effect.
@@ -159,7 +161,7 @@ impl Judgement {
         };
         if let Some(change) = self.duplicates.iter().find_map(guard) {
             self.doubt = Some(Doubt::Replaced(format!("{change}.")));
-            self.duplicates.retain(|duplicate| guard(duplicate).is_none());
+            self.behind_guard = self.duplicates.extract_if(.., |one| guard(one).is_some()).collect();
         }
     }
 

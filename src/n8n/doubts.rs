@@ -8,6 +8,7 @@ use time::OffsetDateTime;
 use super::bundle::Entry;
 use super::change::{Change, ChangeKind};
 use super::claims::is_claim;
+use super::execution::Execution;
 use super::flow::{continues, name, service, text};
 use super::insight::{Insight, Node, quoted};
 use super::store::{is_unexplained, uses_server};
@@ -92,7 +93,8 @@ impl Insight {
                     .flatten()
                     .any(|own| own["name"] == *change.node && is_unexplained(own));
             let is_guard = (change.is_guard || matches!(change.kind, ChangeKind::FixedValues(_)))
-                && (self.bundle.runs_again() || is_opaque);
+                && (self.bundle.runs_again() || is_opaque)
+                && !self.is_passed_by_repeats(*at, &change.node);
             // No event is chosen for the branch of a sub-workflow that was not given, because its writes are unknown.
             let is_missing = node.is_some_and(super::plan::calls_workflow)
                 && member
@@ -130,6 +132,24 @@ impl Insight {
             .or_else(|| self.unknown_list())
             .or(idle_mark)
             .or_else(|| self.idle_resend())
+    }
+
+    /// Returns whether a claim stands behind a node, and second runs have come to each write there. Then nothing depends on its guarding.
+    fn is_passed_by_repeats(&self, at: usize, node: &str) -> bool {
+        let (member, history) = (&self.bundle.members[at], self.history());
+        let behind = member.flow.from(node);
+        let most_runs = |node: &str| {
+            let count = |all: &Vec<Execution>| all.iter().filter(|one| one.member == at && one.ran(node)).count();
+            history.values().map(count).max().unwrap_or_default()
+        };
+        let is_claim_at = |node: &&str| member.flow.node(node).is_some_and(is_claim);
+        let is_repeated = |write: &str| {
+            let routes = member.flow.before(write).into_iter();
+            let claim = routes.flat_map(|route| member.flow.before(route)).find(is_claim_at);
+            most_runs(claim.unwrap_or(write)) != 1
+        };
+        let mut writes = member.writes.iter().filter(|write| behind.contains(write.as_str()));
+        behind.iter().any(|node| is_claim_at(node) && most_runs(node) > 1) && writes.all(|write| is_repeated(write))
     }
 
     /// Returns the doubt about a schedule that takes its work from a service without a mock, and writes there too.

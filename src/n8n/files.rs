@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::file::{self, Unreadable};
 use super::flow::{Flow, short_kind};
+use super::insight::quoted;
 use super::repair::GivenId;
 use super::source::WorkflowSource;
 use crate::input;
@@ -89,9 +90,22 @@ impl GivenWorkflow {
             .find_map(|node| node["credentials"].get(kind))
     }
 
-    /// Lets its sample events have the fields of an id.
-    pub(crate) fn expect_fields(&mut self, id: &GivenId) {
-        self.source.flow.also_read = id.script().into();
+    /// Lets its sample events have the fields of these ids. Fails if one reads a node that it lacks.
+    pub(crate) fn expect_fields(&mut self, ids: &[GivenId]) -> Result<(), String> {
+        let flow = &mut self.source.flow;
+        flow.also_read = ids.iter().map(GivenId::script).collect();
+        match ids
+            .iter()
+            .flat_map(GivenId::nodes)
+            .find(|node| flow.node(node).is_none())
+        {
+            Some(node) => Err(format!(
+                "--id reads the node {}, which {} does not have",
+                quoted(&node),
+                printable(&self.file)
+            )),
+            None => Ok(()),
+        }
     }
 
     /// Puts a changed workflow in its place, as if it were read from another file.

@@ -197,7 +197,7 @@ impl Insight {
         (node.member == 0).then(|| node.name().to_owned())
     }
 
-    /// Returns where the drilled workflow makes the call of this time. A tool has no such place, because only its agent has items.
+    /// Returns where the drilled workflow makes the call of this time. That of a tool is its agent, because only the agent has items.
     pub(crate) fn site_at(&self, time: OffsetDateTime) -> Option<Site> {
         let (write, all, member) = (
             *self.nodes_at(time).first()?,
@@ -209,9 +209,14 @@ impl Insight {
         let callers = all
             .iter()
             .filter(|node| member.calls.contains_key(node.name()) && !is_claim_node(node.json));
-        let places = [&write]
-            .into_iter()
-            .chain(callers)
+        let agents = all.iter().filter(|node| kind(node.json).contains("langchain"));
+        let places: Vec<_> = match all.iter().find(|node| is_tool(node)) {
+            // An agent of the third version pauses while its tool runs.
+            Some(tool) => agents.chain(callers).copied().chain(self.agent_of(*tool)).collect(),
+            None => [&write].into_iter().chain(callers).copied().collect(),
+        };
+        let places = places
+            .iter()
             .filter(|node| node.member == 0 && !member.flow.before(node.name()).is_empty());
         let site = |node: &Node<'_>| {
             let mut entries = self.bundle.entries.iter();
@@ -219,10 +224,22 @@ impl Insight {
             Some(Site {
                 trigger: entry.node.clone(),
                 node: node.name().to_owned(),
-                write: Self::own_name(write),
+                write: Self::own_name(write).filter(|_| !all.iter().any(is_tool)),
             })
         };
-        { places }.find_map(site).filter(|_| !all.iter().any(is_tool))
+        { places }.find_map(site)
+    }
+
+    /// Returns the agent of a tool, if it has only one.
+    fn agent_of(&self, tool: Node<'_>) -> Option<Node<'_>> {
+        let flow = &self.bundle.members[tool.member].flow;
+        let [agent] = &flow.connections[tool.name()]["ai_tool"][0].as_array()?[..] else {
+            return None;
+        };
+        Some(Node {
+            member: tool.member,
+            json: flow.node(agent["node"].as_str()?)?,
+        })
     }
 
     /// Returns the positions of its workflows among the given ones.

@@ -25,7 +25,10 @@ QUICK = [f"--skip={scenario}" for scenario in SLOW]
 KNOWN = {
     WORKFLOWS / "1-naive.json": {"key", "no-retry", "claim"},
     REPAIRS / "airtable.json": {"upsert"},
+    REPAIRS / "resend.json": {"no-retry", "claim"},
     REPAIRS / "rows.json": {"claim"},
+    # If its login fails, n8n passes the node's input on as if it were the result.
+    REPAIRS / "whole-node-fails.json": {"claim"},
     CASES / "data-table-guard.json": {"claim"},
     CASES / "postgres-claim-without-if.json": {"claim"},
     CASES / "redis-lock-released.json": {"claim"},
@@ -124,6 +127,41 @@ class Repairs(Verdicts):
         expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "no-repair", False))
         expect_in("what remains", "the model reads the error", str(report["remaining"]))
 
+    def agent(self):
+        """an agent gets the claim for its tool, so that only the model's own retry remains"""
+        done, report, output = self.fix(REPAIRS / "agent.json", *QUICK)
+        expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "partial", True))
+        expect("the repairs", [(change["node"], change["repair"]) for change in report["changes"]], [("AI Agent", "claim")])
+        expect("what remains", ["the model reads the error" in finding["why"] for finding in report["remaining"]], [True])
+
+    def ids(self):
+        """an id for one kind of trigger is not used for another"""
+        source, hook, form = REPAIRS / "three-kinds.json", "$json.body.ref", "$('Form').item.json.Topic"
+        for flags, error in ((["--id", hook], "$('\\''Form'\\'')"), (["--id", form.replace("Form", "From")], '"From"')):
+            done, _, _ = self.fix(source, *flags, *QUICK)
+            expect("the exit code", done.returncode, 2)
+            expect_in("the error", error, done.stderr)
+        report, _ = self.repaired(source, "--id", hook, "--id", form, *QUICK)
+        texts = {change["node"]: change["text"] for change in report["changes"]}
+        for node, field in (("Welcome", "body.ref"), ("Forward", "Topic"), ("Relay", "update_id")):
+            expect_in(f"the claim of {node}", field, texts[node])
+
+    def replaced_guard(self):
+        """a claim makes a guard that the drill has replaced irrelevant"""
+        report, _ = self.repaired(REPAIRS / "replaced-guard.json", *QUICK)
+        expect("the repairs", [change["repair"] for change in report["changes"]], ["no-retry", "claim"])
+        expect("a replaced guard", any(change["may_be_guard"] for change in report["after"]["n8n"]["changes"]), True)
+
+    def unreached(self):
+        """a write that no event reached is named, and a second repair with its event adds its claim"""
+        event = '{"order": "{run}", "email": "b@example.com", "plan": "basic"}'
+        report, output = self.repaired(REPAIRS / "rare-branch.json", "-d", event, *QUICK)
+        expect_in("the sentence", "not reached", report["sentence"])
+        expect_in("the first note", '"Tell sales"', report["notes"][0])
+        report, output = self.repaired(output, "-d", event.replace("basic", "gold"), *QUICK)
+        expect("the repairs", [(change["node"], change["repair"]) for change in report["changes"]], [("Tell sales", "claim")])
+        expect("sweepers", output.read_text().count('"name": "Sweep claims'), 1)
+
     def postgres(self):
         """with --store postgres, the claims are rows under a unique key"""
         _, output = self.repaired(CASES / "stripe-trigger-mails.json", "--store", "postgres", "--skip=lease")
@@ -134,10 +172,10 @@ class Repairs(Verdicts):
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     binary, installed, postgres, *names = sys.argv[1:]
-    more = ("known", "twice", "unclear_id", "expressions", "constant_id", "no_repair", "postgres") if IS_FULL else ()
+    more = "known twice unclear_id ids expressions constant_id no_repair agent replaced_guard unreached postgres".split()
     with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repairs.") as folder:
         repairs = Repairs(here, installed, folder)
-        for name in names or ("order", *more):
+        for name in names or ("order", *(more if IS_FULL else ())):
             case = getattr(repairs, name)
             files.passes(f"repairs, {name}: {case.__doc__}", case)
     sys.exit(bool(files.FAILED))

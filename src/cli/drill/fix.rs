@@ -17,7 +17,7 @@ use crate::cli::{CommandError, CommandOutcome, Console};
 use crate::drill::report::{RepairReport, RepairResult};
 use crate::drill::{Differences, Verdict, quoted, repeated_writes};
 use crate::input::STDIN;
-use crate::n8n::{GivenWorkflow, Library, Repair, RepairError, RepairOptions, Store, UnclearId};
+use crate::n8n::{GivenWorkflow, Library, Repair, RepairError, RepairOptions, RepeatedWrite, Store, UnclearId};
 use crate::terminal::printable;
 
 /// How often a workflow is repaired and drilled. One repair may uncover the next duplicate.
@@ -89,10 +89,10 @@ impl Fix {
         } = drill.inputs(server, console)?;
         let (at, text) = (self.chosen(&given, &selected)?, console.read(&self.file)?);
         let options = RepairOptions {
-            id: self.id.clone(),
+            ids: self.id.clone(),
             store: self.store(&given[at])?,
         };
-        self.id.iter().for_each(|id| given[at].expect_fields(id));
+        given[at].expect_fields(&self.id).map_err(CommandError::Usage)?;
         let setup = server.process_setup(drill, target, console).await?;
         let n8n = tokio::select! {
             n8n = drill.start_n8n(&given, &setup, console) => Arc::new(n8n?),
@@ -109,12 +109,10 @@ impl Fix {
         };
         let original = n8n.library(given.clone());
         let before = drilled(&series, &original, at, signals, console).await?;
-        let mut repeated: Vec<_> = before
-            .set
-            .drills()
-            .iter()
-            .flat_map(|(_, outcome)| repeated_writes(outcome))
-            .collect();
+        let mut repeated = match before.set.verdict() {
+            Verdict::Duplicate => all_repeated(&before),
+            _ => Vec::new(),
+        };
         let (mut stubborn, mut last) = (BTreeSet::new(), None::<(Repair, SeriesResult)>);
         for _ in 0..MAX_ROUNDS {
             let repair = original
@@ -127,12 +125,7 @@ impl Fix {
             let mut given = given.clone();
             given[at].replace(output, &repair.workflow);
             let after = drilled(&series, &n8n.library(given), at, signals, console).await?;
-            let left: Vec<_> = after
-                .set
-                .drills()
-                .iter()
-                .flat_map(|(_, outcome)| repeated_writes(outcome))
-                .collect();
+            let left = all_repeated(&after);
             // Without its retries, a node that goes on after an error loses work unnoticed.
             let is_lost = after.set.verdict() == Verdict::Lost;
             let again = repeated
@@ -225,6 +218,11 @@ impl Fix {
             RepairError::NoSelfCalls => {
                 "claims need a workflow that may call itself. In its settings, let \"This workflow can be called by\" include it".to_owned()
             }
+            RepairError::AmbiguousId(triggers) => {
+                let example = |trigger: &String| format!("\n  --id {}", quoted(&printable(&format!("{trigger}.item.json.FIELD"))));
+                let examples: String = triggers.iter().map(example).collect();
+                format!("it is unclear which trigger an --id is for. Give one for each, with its name:{examples}")
+            }
             RepairError::UnclearId(UnclearId { trigger, candidates }) => {
                 let mut text = format!(
                     "it is unclear what identifies one event of \"{}\", and a wrong id would swallow real events.\n\
@@ -240,6 +238,11 @@ impl Fix {
         };
         CommandError::Usage(format!("{}: {why}", printable(&self.file)))
     }
+}
+
+fn all_repeated(drills: &SeriesResult) -> Vec<RepeatedWrite> {
+    let outcomes = drills.triggers.iter().map(|(_, drilled)| &drilled.outcome);
+    outcomes.flat_map(repeated_writes).collect()
 }
 
 async fn drilled(

@@ -25,9 +25,10 @@ pub(in crate::cli) struct Fix {
     /// Where to write the repaired workflow [default: NAME.fixed.json]
     #[arg(long, short, value_name = "FILE")]
     output: Option<String>,
-    /// What identifies one event, as an n8n expression; `$json` is the trigger's item, or the row that a schedule reads
+    /// What identifies one event, as an n8n expression; `$json` is the trigger's item, or the row that a schedule reads. With
+    /// `$('Node')`, it is for the trigger before that node; repeatable
     #[arg(long, value_name = "EXPRESSION")]
-    pub(super) id: Option<GivenId>,
+    pub(super) id: Vec<GivenId>,
     /// Where the repaired workflow keeps its claims
     #[arg(long, value_name = "STORE", default_value = "data-table", value_parser = ["data-table", "postgres"])]
     pub(super) store: String,

@@ -9,7 +9,7 @@ use super::summary::assumptions;
 use super::text::{headline, mark, wrapped};
 use super::{escaped, set};
 use crate::drill::findings::findings;
-use crate::drill::names::distinct;
+use crate::drill::names::{and, distinct};
 use crate::drill::outcome::today;
 use crate::drill::proof::Differences;
 use crate::drill::set::DrillSet;
@@ -68,6 +68,11 @@ impl RepairReport {
                 "unchanged",
                 self.before.verdict(),
                 "Nothing happens twice, so the workflow is left as it is.",
+            ),
+            RepairResult::Repaired if !self.unreached().is_empty() => (
+                "repaired",
+                Verdict::Safe,
+                "Repaired as far as events came: some writes were not reached.",
             ),
             RepairResult::Repaired => (
                 "repaired",
@@ -139,7 +144,17 @@ impl RepairReport {
             .collect()
     }
 
-    /// Returns the notes, and what the last drills have assumed.
+    /// Returns the writes that no event has reached, in quotes.
+    fn unreached(&self) -> Vec<String> {
+        distinct(
+            self.last()
+                .drills()
+                .iter()
+                .flat_map(|(_, outcome)| outcome.unreached.clone()),
+        )
+    }
+
+    /// Returns the notes, the writes that were not reached, and what the last drills have assumed.
     fn all_notes(&self) -> Vec<String> {
         let assumed = distinct(
             self.last()
@@ -147,9 +162,15 @@ impl RepairReport {
                 .iter()
                 .flat_map(|(_, outcome)| assumptions(outcome)),
         );
-        self.notes
-            .iter()
-            .cloned()
+        let unreached = Some(self.unreached()).filter(|writes| !writes.is_empty()).map(|writes| {
+            format!(
+                "Not reached, so neither drilled nor repaired: {}. To repair one, run the command on its result again, with an event that leads there (-d, or pinned data).",
+                and(&writes)
+            )
+        });
+        unreached
+            .into_iter()
+            .chain(self.notes.iter().cloned())
             .chain(assumed.iter().map(|text| format!("Assumed: {text}")))
             .collect()
     }

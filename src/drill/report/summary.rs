@@ -107,12 +107,10 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
     let shared = "Runs ended differently side by side than alone, so they share state. All were repeated alone.";
     let others = "Others used this ackdrop at the same time. Their calls were left out.";
     let has_run = !outcome.names.is_empty();
+    let has_repair = outcome.verdict() == Verdict::Duplicate && !repeated_writes(outcome).is_empty();
     let when = |is_true: bool, text: &str| if is_true { text.to_owned() } else { String::new() };
     let all = [
-        (
-            "Repair",
-            when(!repeated_writes(outcome).is_empty(), &outcome.fix_command),
-        ),
+        ("Repair", when(has_repair, &outcome.fix_command)),
         ("Review", when(reviews > 0, &review)),
         (
             "Not in the baseline",

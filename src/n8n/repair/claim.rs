@@ -80,8 +80,8 @@ impl Claim {
         canvas.edit(write, |node| {
             // It leaves room for the connection that passes it.
             node["position"] = json!([x + 2 * STEP, y - 96]);
-            // A failed item must not keep the others from being tried and recorded. A model's node knows no single items.
-            if on_error == "stopWorkflow" && !kind(node).contains("langchain") {
+            // A failed item must not keep the others from being tried and recorded.
+            if on_error == "stopWorkflow" && !must_stop(node) {
                 node["onError"] = json!("continueRegularOutput");
             }
         });
@@ -121,12 +121,11 @@ impl Claim {
             }
             .to_owned(),
         ];
-        // A node that fails as a whole passes its input on as if it had succeeded. These two catch their errors, and may return their input.
-        if !matches!(service(write), "httpRequest" | "googleSheets" | "executeWorkflow")
-            && !kind(write).contains("langchain")
-        {
+        // A node that fails as a whole passes its input on as if it had succeeded. These catch their errors, and may return their input.
+        if !matches!(service(write), "httpRequest" | "googleSheets" | "executeWorkflow") && !must_stop(write) {
+            // n8n 2.41 evaluates `[$itemIndex]?.json` to nothing.
             failed.push(format!(
-                "JSON.stringify($json) === JSON.stringify({sent}[$itemIndex]?.json)"
+                "JSON.stringify($json) === JSON.stringify({sent}.at($itemIndex)?.json)"
             ));
         }
         vec![
@@ -152,6 +151,24 @@ impl Claim {
             ),
         ]
     }
+}
+
+/// Returns whether only a stop shows that a node has failed, because it may give its input back after a success, too. A model's node
+/// knows no single items.
+fn must_stop(node: &Value) -> bool {
+    let echoes = [
+        "code",
+        "redis",
+        "ftp",
+        "mqtt",
+        "postgres",
+        "mySql",
+        "microsoftSql",
+        "supabase",
+        "mongoDb",
+        "snowflake",
+    ];
+    echoes.contains(&service(node)) || kind(node).contains("langchain")
 }
 
 /// Returns the Loop Over Items whose body has a node.

@@ -1,6 +1,14 @@
-//! The expression of `--id`.
+//! The expressions of `--id`, and which trigger each is for.
 
-use super::expressions::literal;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::expressions::{literal, reference};
+use super::{RepairError, RepeatedWrite, Repetition, event_id};
+use crate::n8n::plan::Library;
+use crate::n8n::reading::readings;
+use crate::n8n::store::Guards;
 
 /// What differs between two deliveries of one event.
 pub(super) const UNSTABLE: [&str; 11] = [
@@ -63,10 +71,60 @@ impl GivenId {
         &self.0
     }
 
+    /// Returns the nodes that it reads by name.
+    pub(crate) fn nodes(&self) -> Vec<String> {
+        let all = readings(&self.0.as_str().into());
+        all.into_iter().filter_map(|reading| reading.node).collect()
+    }
+
     /// Returns it with a node's item in the place of `$json`.
     pub(super) fn at(&self, item: &str) -> String {
         self.0.replace("$json", &format!("{item}.json"))
     }
+}
+
+/// Says which of the given ids is for which trigger. Triggers of different kinds have different fields, so an id that names no node is
+/// only for those of one kind, and not for a trigger with a clear id while another lacks one.
+pub(super) fn by_trigger<'p>(
+    library: &Library,
+    guards: Guards<'_>,
+    repeated: &'p [RepeatedWrite],
+    ids: &'p [GivenId],
+) -> Result<BTreeMap<&'p str, &'p GivenId>, RepairError> {
+    let (flow, mut given) = (guards.flow, BTreeMap::new());
+    let (general, named): (Vec<_>, Vec<_>) = ids.iter().partition(|id| id.nodes().is_empty());
+    let mut open = Vec::new();
+    for one in repeated {
+        let trigger = one.site.trigger.as_str();
+        match named
+            .iter()
+            .find(|id| id.nodes().iter().all(|node| flow.from(trigger).contains(node.as_str())))
+        {
+            Some(id) => drop(given.insert(trigger, *id)),
+            None => open.push(one),
+        }
+    }
+    let trigger_of = |one: &RepeatedWrite| flow.node(&one.site.trigger).unwrap_or(&Value::Null);
+    let needs_id = |one: &RepeatedWrite| matches!(one.how, Repetition::SecondRun | Repetition::Sweeper(_));
+    let is_unclear = |one: &RepeatedWrite| {
+        let origin = library.origin(trigger_of(one));
+        event_id::find(guards, (&one.site.trigger, origin), &one.site.node, None).is_err()
+    };
+    for is_preferred in [&needs_id as &dyn Fn(&RepeatedWrite) -> bool, &is_unclear] {
+        if open.iter().any(|one| is_preferred(one)) {
+            open.retain(|one| is_preferred(one));
+        }
+    }
+    let is_one_kind = open
+        .iter()
+        .all(|one| trigger_of(one)["type"] == trigger_of(open[0])["type"]);
+    let triggers: BTreeSet<_> = open.iter().map(|one| one.site.trigger.as_str()).collect();
+    match general[..] {
+        [] => {}
+        [id] if is_one_kind => given.extend(triggers.into_iter().map(|trigger| (trigger, id))),
+        _ => return Err(RepairError::AmbiguousId(triggers.into_iter().map(reference).collect())),
+    }
+    Ok(given)
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ mod logic;
 mod retries;
 mod tables;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use twox_hash::XxHash3_128;
@@ -46,9 +46,9 @@ pub(crate) struct RepeatedWrite {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Site {
     pub(crate) trigger: String,
-    /// The node behind the trigger: the write itself, or the caller of its sub-workflow.
+    /// The node behind the trigger: the write itself, the caller of its sub-workflow, or the agent whose tool it is.
     pub(crate) node: String,
-    /// The write, unless it is in another workflow.
+    /// The write, unless it is a tool or in another workflow.
     pub(crate) write: Option<String>,
 }
 
@@ -58,6 +58,8 @@ pub(crate) enum Repetition {
     Retry(String),
     /// The workflow leads back to the write after an error.
     Loop,
+    /// This other node sends the same after an error.
+    Resend(String),
     /// Another execution makes the call again.
     SecondRun,
     /// A sweeper makes the call again, with a node of its own.
@@ -67,7 +69,7 @@ pub(crate) enum Repetition {
 /// What the user has chosen.
 #[derive(Debug)]
 pub(crate) struct RepairOptions {
-    pub(crate) id: Option<GivenId>,
+    pub(crate) ids: Vec<GivenId>,
     pub(crate) store: Store,
 }
 
@@ -93,6 +95,8 @@ pub(crate) struct RepairStep {
 #[derive(Debug)]
 pub(crate) enum RepairError {
     UnclearId(UnclearId),
+    /// An id names no node, and could be meant for any of these triggers, given as expressions.
+    AmbiguousId(Vec<String>),
     /// Its settings do not let it call itself.
     NoSelfCalls,
 }
@@ -101,6 +105,8 @@ struct Planner<'p> {
     library: &'p Library,
     guards: Guards<'p>,
     options: &'p RepairOptions,
+    /// The id that the user has given for each trigger.
+    given: BTreeMap<&'p str, &'p GivenId>,
     canvas: Canvas,
     /// What sets its keys and its table apart from those of other workflows.
     tag: String,
@@ -126,13 +132,15 @@ impl Library {
                 .map(|node| [&node["name"], &node["id"]])
                 .collect::<Vec<_>>()
         ]);
+        let guards = Guards {
+            flow,
+            types: &self.types,
+        };
         let mut planner = Planner {
             library: self,
-            guards: Guards {
-                flow,
-                types: &self.types,
-            },
+            guards,
             options,
+            given: given_id::by_trigger(self, guards, repeated, &options.ids)?,
             canvas: Canvas {
                 json: (*flow.original).clone(),
             },
@@ -170,9 +178,10 @@ impl Planner<'_> {
     /// Chooses the repair for all duplicates of one write.
     fn repair(&mut self, all: &[&RepeatedWrite], is_stubborn: bool) -> Result<(), UnclearId> {
         let Site { node, write, .. } = &all[0].site;
-        let ids = self.ids(all.iter().map(|one| &one.site), self.options.id.as_ref());
+        let ids = self.ids(all.iter().map(|one| &one.site));
         let is_resent = all.iter().any(|one| matches!(one.how, Repetition::Sweeper(_)));
-        let is_own = write.as_ref() == Some(node) && !is_stubborn && !is_resent;
+        let has_other = all.iter().any(|one| matches!(one.how, Repetition::Resend(_)));
+        let is_own = write.as_ref() == Some(node) && !is_stubborn && !is_resent && !has_other;
         if let Some(ids) = ids.as_ref().ok().filter(|_| is_own)
             && (self.add_key(node, all[0].key_header.as_deref(), ids) || self.upsert(node, ids))
         {
@@ -185,6 +194,9 @@ impl Planner<'_> {
                 }
                 (Repetition::Loop, Some(write)) => {
                     retries::cut_loop(&mut self.canvas, self.guards, write).map(|text| (write, text))
+                }
+                (Repetition::Resend(other), Some(write)) => {
+                    retries::check_before_resend(&mut self.canvas, write, other).map(|text| (write, text))
                 }
                 _ => None,
             };
@@ -199,19 +211,23 @@ impl Planner<'_> {
         }
         for one in all {
             if let Repetition::Sweeper(sweeper) = &one.how {
-                // `--id` is for the event, and the sweeper has a row.
-                let ids = self.ids([sweeper].into_iter(), None);
+                let ids = self.ids([sweeper].into_iter());
                 ids.into_iter().for_each(|ids| self.claim(&sweeper.node, node, ids));
             }
         }
         Ok(())
     }
 
-    fn ids<'s>(&self, sites: impl Iterator<Item = &'s Site>, given: Option<&GivenId>) -> Result<EventIds, UnclearId> {
+    fn ids<'s>(&self, sites: impl Iterator<Item = &'s Site>) -> Result<EventIds, UnclearId> {
         let (flow, mut all, mut is_shared) = (self.guards.flow, Vec::<EventId>::new(), false);
         for Site { trigger, node, .. } in sites {
             let origin = self.library.origin(flow.node(trigger).unwrap_or(&Value::Null));
-            let id = event_id::find(self.guards, (trigger, origin), node, given)?;
+            let id = event_id::find(
+                self.guards,
+                (trigger, origin),
+                node,
+                self.given.get(trigger.as_str()).copied(),
+            )?;
             all.extend(Some(id).filter(|id| !all.contains(id)).into_iter().collect::<Vec<_>>());
             let is_other = |other: &Value| {
                 self.guards.types.is_trigger(other) && name(other) != trigger && flow.leads(name(other), node)

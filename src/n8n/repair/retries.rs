@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::canvas::{Canvas, STEP, node};
+use super::logic::body_of;
 use crate::n8n::flow::{Flow, name, service};
 use crate::n8n::store::Guards;
 use crate::terminal::printable;
@@ -52,6 +53,34 @@ pub(super) fn cut_loop(canvas: &mut Canvas, guards: Guards<'_>, write: &str) -> 
     Some(format!(
         "is not run again after an error. That branch ends at \"{}\"",
         printable(&stop)
+    ))
+}
+
+/// Lets the error branch of a write go on to a node that sends the same only if the service has refused it. Returns what was done.
+pub(super) fn check_before_resend(canvas: &mut Canvas, write: &str, resend: &str) -> Option<String> {
+    let flow = Flow::new("", &canvas.json);
+    let (error, script) = (flow.error_output(write)?, body_of("requireRefusal"));
+    let is_open = |next: &&str| {
+        flow.from(next).contains(resend)
+            && flow
+                .node(next)
+                .is_some_and(|node| node["parameters"]["jsCode"] != script)
+    };
+    let next = flow.outputs(write).into_iter().nth(error)?.into_iter().find(is_open)?;
+    let (check, (x, y)) = (
+        canvas.free_name(&format!("Was {write} refused?")),
+        canvas.position(write),
+    );
+    canvas.add(
+        node(&check, "code", 2.0, &json!({"jsCode": script})),
+        canvas.place_below((x + STEP, y)),
+    );
+    canvas.redirect(next, &check, |from, output| (from, output) == (write, error));
+    canvas.connect(&check, 0, next, 0);
+    Some(format!(
+        "leads to \"{}\" only if the service has refused it. Any other error ends at \"{}\"",
+        printable(resend),
+        printable(&check)
     ))
 }
 

@@ -1,4 +1,4 @@
-// The Code nodes of the claim logic. Each gets the body of a function, with the names of nodes in the places of `{…}`.
+// The Code nodes that a repair adds. Each gets the body of a function, with the names of nodes in the places of `{…}`.
 
 /** @typedef {any} Json */
 /** @typedef {{ json: Json, binary?: object, pairedItem?: number | { item: number } }} Item */
@@ -120,4 +120,18 @@ export function reply($, $input) {
   // Some items are done and some new. The new ones are written first, and then all go on together and in their order.
   const first = replies.map((reply, index) => (isDone(reply) ? paired({ ackdrop: { state: 'held' } }, index) : reply));
   return [...first, ...replies.map((reply, index) => awaited.get(index) ?? reply).filter(isDone)];
+}
+
+/** @type {($input: Node) => Item[]} */
+export function requireRefusal($input) {
+  // Only a request that was refused is sure to have had no effect. After any other error, sending again may make a duplicate.
+  const refusal = /^(4\d\d\b|bad request|authorization failed|unauthorized|payment required|forbidden|not found|method not allowed|too many requests|your request is invalid|the resource you are requesting could not|the service (is receiving too many|refused the connection))/i;
+  for (const { json: { error } } of $input.all()) {
+    const message = String(error?.message ?? error);
+    const status = Number(error?.httpCode ?? error?.status);
+    if (!(status >= 400 ? status < 500 : refusal.test(message))) {
+      throw new Error(`Please review. The write before this node failed (${message}), and may have taken effect`.replaceAll(':', ''));
+    }
+  }
+  return $input.all();
 }
