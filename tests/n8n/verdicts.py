@@ -84,6 +84,12 @@ class Verdicts(files.Drills):
                 f"the verdict on {name}", expect_truth, TRUTH[name], by_file.get(name, [{"verdict": None, "findings": []}])
             )
         expect_verdict(done.returncode, report, 1, "duplicate")
+        for name in names:
+            offers = [remark["text"] for remark in by_file[name][0]["remarks"] if remark["label"] == "Repair"]
+            if name == "sheet-send-then-mark.json":
+                expect_in("the offered repair", f"ackdrop fix {folder / name} ", offers[0])
+            elif by_file[name][0]["verdict"] != "duplicate":
+                expect(f"the repairs offered for {name}", offers, [])
         expect("starts of n8n", done.stderr.count("Starting an n8n"), 1)
         expect_in("the broken file", "no JSON", by_file["cut.json"][0]["error"])
         expect_in("what was skipped", "package.json", str(report["skipped"]))
