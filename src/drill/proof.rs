@@ -10,11 +10,15 @@ use super::baseline::Expected;
 use super::names::CallName;
 use super::outcome::DrillOutcome;
 use super::request::Request;
-use super::signature::Signature;
-use super::state::{self, Effect, KEY_FIELD};
+use super::signature::{Signature, pair};
+use super::state::{self, KEY_FIELD};
 use crate::client::SuiteClient;
 use crate::ledger::summary::Category;
 use crate::n8n::{N8nError, Response, Workflow};
+use crate::terminal::printable;
+
+/// The most characters of a value that a difference shows.
+const MAX_SHOWN: usize = 200;
 
 /// A trigger that was drilled, and can run again.
 #[derive(Clone, Debug)]
@@ -89,44 +93,48 @@ impl Differences {
 
 /// Says which effects of one baseline the other lacks, and which it has besides.
 fn compare(old: &[Expected], new: &[Expected], [old_run, new_run]: [&str; 2], when: &str) -> Vec<String> {
-    let mut left: Vec<&Effect> = new
+    let old: Vec<_> = old.iter().filter(|one| one.effect.matters()).collect();
+    let new: Vec<_> = new
         .iter()
         .map(|one| &one.effect)
         .filter(|effect| effect.matters())
         .collect();
-    let mut differences = Vec::new();
-    for Expected {
-        effect,
-        pattern,
-        target,
-        ..
-    } in old.iter().filter(|one| one.effect.matters())
-    {
-        let pattern = pattern.without(KEY_FIELD);
-        let is_same = |other: &Effect| {
-            let has_same_sum = effect.change.category != Category::Money || effect.change.title == other.change.title;
-            other.class == effect.class && target.matches_loosely(&other.target) && has_same_sum
+    let patterns: Vec<_> = old.iter().map(|one| one.pattern.without(KEY_FIELD)).collect();
+    let may_pair = |own: usize, other: usize| {
+        let (Expected { effect, target, .. }, other) = (old[own], new[other]);
+        let has_same_sum = effect.change.category != Category::Money || effect.change.title == other.change.title;
+        other.class == effect.class && target.matches_loosely(&other.target) && has_same_sum
+    };
+    let signatures: Vec<_> = new.iter().map(|effect| &effect.signature).collect();
+    let partners = pair(&patterns.iter().collect::<Vec<_>>(), &signatures, may_pair);
+    let difference = |((Expected { effect, .. }, pattern), partner): ((&Expected, &Signature), &Option<usize>)| {
+        let name = CallName::of_effect(effect, old_run).title();
+        let Some(other) = partner.map(|at| new[at]) else {
+            return Some(format!("{name} is missing{when}."));
         };
-        let scores = left
-            .iter()
-            .enumerate()
-            .filter(|(_, other)| is_same(other))
-            .map(|(at, other)| (pattern.score(&other.signature), at));
-        let (best, name) = (scores.max(), CallName::of_effect(effect, old_run).title());
-        match best.map(|(score, at)| (score.fits(), left.remove(at))) {
-            Some((true, _)) => {}
-            // An upsert has the same values at other places.
-            Some((false, other))
-                if !other.request.is_like(&effect.request) && pattern.words().is_subset(&other.signature.words()) => {}
-            Some((false, _)) => differences.push(format!("{name} has other content{when}.")),
-            None => differences.push(format!("{name} is missing{when}.")),
-        }
-    }
-    differences.extend(
-        left.iter()
-            .map(|effect| format!("{} is new{when}.", CallName::of_effect(effect, new_run).title())),
-    );
-    differences
+        // An upsert has the same values at other places.
+        let is_upsert = !other.request.is_like(&effect.request) && pattern.words().is_subset(&other.signature.words());
+        let [field, was, is] = pattern
+            .first_miss(&other.signature)
+            .filter(|_| !is_upsert)?
+            .map(excerpt);
+        Some(format!(
+            "{name} has other content{when}: {field} was \"{was}\", and is \"{is}\"."
+        ))
+    };
+    let added = (0..new.len()).filter(|at| !partners.contains(&Some(*at)));
+    let added = added.map(|at| format!("{} is new{when}.", CallName::of_effect(new[at], new_run).title()));
+    old.iter()
+        .copied()
+        .zip(&patterns)
+        .zip(&partners)
+        .filter_map(difference)
+        .chain(added)
+        .collect()
+}
+
+fn excerpt(text: &str) -> String {
+    printable(&text.chars().take(MAX_SHOWN).collect::<String>())
 }
 
 async fn two_events(client: &SuiteClient, workflow: &Workflow, at_once: bool) -> Result<TwoEvents, N8nError> {
@@ -208,11 +216,12 @@ mod tests {
     /// Returns the baseline of a workflow that sends emails with these subjects.
     fn sending(subjects: &[&str]) -> Baseline {
         let email = |(id, subject): (u64, &&str)| {
+            let field = Some(("subject".to_owned(), (*subject).to_owned()));
             let change = Change {
                 kind: "email".to_owned(),
                 action: Action::Created,
                 category: Category::Message,
-                fields: Some([("subject".to_owned(), (*subject).to_owned())].into()),
+                fields: Some(field.filter(|_| !subject.is_empty()).into_iter().collect()),
                 ..Change::default()
             };
             Arc::new(Request {
@@ -234,12 +243,21 @@ mod tests {
     }
 
     #[test]
+    fn a_write_with_few_fields_does_not_take_the_partner_of_another() {
+        let both = sending(&["", "Receipt"]).expected;
+        assert_eq!(compare(&both, &both, ["310000001"; 2], ""), [""; 0]);
+    }
+
+    #[test]
     fn a_repair_that_drops_changes_or_adds_a_write_is_rejected() {
         let before = sending(&["Receipt", "Welcome"]);
         for (after, wanted) in [
             (&["Welcome", "Receipt"][..], None),
             (&["Receipt"], Some("is missing.")),
-            (&["Receipt", "undefined"], Some("has other content.")),
+            (
+                &["Receipt", "undefined"],
+                Some("subject was \"Welcome\", and is \"undefined\"."),
+            ),
             (&["Receipt", "Welcome", "Alert"], Some("is new.")),
         ] {
             let found = compare(&before.expected, &sending(after).expected, ["310000001"; 2], "");

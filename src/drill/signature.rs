@@ -129,6 +129,15 @@ impl Signature {
         score
     }
 
+    /// Returns the first field of this pattern that something lacks or has with other words, and both of its values.
+    pub(super) fn first_miss<'s>(&'s self, other: &'s Self) -> Option<[&'s str; 3]> {
+        let (name, own) = self
+            .0
+            .iter()
+            .find(|field| !Self(vec![(*field).clone()]).score(other).fits())?;
+        Some([name, &own.masked, other.get(name).map_or("", |theirs| &theirs.masked)])
+    }
+
     /// Returns the value of a field, if it does not vary.
     pub(super) fn exact(&self, name: &str) -> Option<&str> {
         self.get(name)?.exact.as_deref()
