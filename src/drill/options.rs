@@ -1,6 +1,6 @@
 //! The settings of a drill, for the command line and the admin API.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -51,6 +51,8 @@ pub(crate) struct DrillOptions {
     /// The scenarios to run, or none for all.
     pub(crate) only: Vec<ScenarioName>,
     pub(crate) skip: Vec<ScenarioName>,
+    /// For the drills of a repair, the nodes that an earlier branch has put through all scenarios.
+    pub(crate) drilled_nodes: Option<BTreeSet<String>>,
     pub(crate) assumptions: Vec<Assumption>,
     pub(crate) fails_on_lost: bool,
     /// The flags that name the server and the scope, to repeat a scenario.
@@ -90,6 +92,7 @@ impl DrillOptions {
             worker_env: BTreeMap::new(),
             only: Vec::new(),
             skip: Vec::new(),
+            drilled_nodes: None,
             assumptions: Vec::new(),
             fails_on_lost: false,
             flags: String::new(),

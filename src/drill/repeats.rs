@@ -48,5 +48,6 @@ fn repeated_write(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &D
         site,
         how,
         key_header: key_header.map(str::to_owned),
+        mergers: insight.mergers(),
     })
 }

@@ -266,7 +266,9 @@ impl Scheduler<'_> {
                     break;
                 }
                 queue.pop_front();
-                if outcome.skip_if_pointless(name) {
+                let drilled = session.options.drilled_nodes.as_ref();
+                if drilled.is_some_and(|nodes| outcome.skip_for_repair(name, nodes)) || outcome.skip_if_pointless(name)
+                {
                     continue;
                 }
                 is_exclusive = kills_worker(&name);

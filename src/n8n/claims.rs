@@ -56,6 +56,21 @@ pub(super) fn uses_claims(node: &Value) -> bool {
     matches!(short_kind(node), "dataTable" | "postgres") && node["parameters"].to_string().contains(TABLE_PREFIX)
 }
 
+/// Returns whether a trigger for callers was added for the claim logic, and starts nothing of the owner's.
+pub(super) fn only_keeps_claims(flow: &Flow, trigger: &str) -> bool {
+    let inputs = flow
+        .node(trigger)
+        .map(|node| &node["parameters"]["workflowInputs"]["values"]);
+    let mut next = flow
+        .outputs(trigger)
+        .into_iter()
+        .flatten()
+        .filter_map(|node| flow.node(node));
+    // A shared trigger leads to an If that asks for the owner's own calls.
+    inputs.is_some_and(|inputs| inputs[0]["name"] == FIELD)
+        && !next.any(|node| node["parameters"].to_string().contains("'own'"))
+}
+
 /// Returns whether a schedule sweeps the claims of its workflow.
 pub(super) fn is_claims_sweeper(flow: &Flow, trigger: &str) -> bool {
     let mut next = flow

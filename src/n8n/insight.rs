@@ -242,6 +242,39 @@ impl Insight {
         })
     }
 
+    /// Returns the nodes of the drilled workflow that have made one item of several, and are not just a filter.
+    pub(crate) fn mergers(&self) -> BTreeSet<String> {
+        let (flow, history) = (&self.bundle.members[0].flow, self.history());
+        let may_merge = |node: &&Value| {
+            node["executeOnce"] == true
+                || matches!(
+                    service(node),
+                    "code" | "function" | "aggregate" | "summarize" | "itemLists"
+                )
+        };
+        let has_merged = |node: &&Value| {
+            history
+                .values()
+                .flatten()
+                .filter(|execution| execution.member == 0)
+                .any(|execution| {
+                    let most = |node: &str| execution.items.get(node).and_then(|all| all.iter().copied().max());
+                    // The last run of Loop Over Items gives all items, and its body only a batch.
+                    let mut before = flow
+                        .before(name(node))
+                        .into_iter()
+                        .filter(|before| !flow.leads(name(node), before));
+                    most(name(node)) == Some(1) && before.any(|before| most(before) > Some(1))
+                })
+        };
+        flow.nodes
+            .iter()
+            .filter(may_merge)
+            .filter(has_merged)
+            .map(|node| name(node).to_owned())
+            .collect()
+    }
+
     /// Returns the positions of its workflows among the given ones.
     pub(crate) fn workflows(&self) -> impl Iterator<Item = usize> {
         self.bundle.members.iter().map(|member| member.workflow)

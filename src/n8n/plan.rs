@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::change::Change;
-use super::claims::{is_claims_sweeper, shorten_age_limit};
+use super::claims::{is_claims_sweeper, only_keeps_claims, shorten_age_limit};
 use super::copy::shorten_waits;
 use super::credentials::needs_server;
 use super::files::GivenWorkflow;
@@ -154,7 +154,8 @@ impl Library {
             .or_else(|| all().filter(|at| listed == Some(&self.flow(*at).name)).find_map(entry)),
         };
         let assumed = entry(workflow).filter(|(_, trigger)| {
-            self.given[workflow].source.mends && !self.flow(workflow).leads(trigger, name(node))
+            let flow = self.flow(workflow);
+            self.given[workflow].source.mends && !flow.leads(trigger, name(node)) && !only_keeps_claims(flow, trigger)
         });
         known.map(|place| (place, false)).or(assumed.map(|place| (place, true)))
     }

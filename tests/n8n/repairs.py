@@ -135,16 +135,31 @@ class Repairs(Verdicts):
         expect("what remains", ["the model reads the error" in finding["why"] for finding in report["remaining"]], [True])
 
     def ids(self):
-        """an id for one kind of trigger is not used for another"""
+        """an id for one trigger is not used for another"""
         source, hook, form = REPAIRS / "three-kinds.json", "$json.body.ref", "$('Form').item.json.Topic"
         for flags, error in ((["--id", hook], "$('\\''Form'\\'')"), (["--id", form.replace("Form", "From")], '"From"')):
             done, _, _ = self.fix(source, *flags, *QUICK)
             expect("the exit code", done.returncode, 2)
             expect_in("the error", error, done.stderr)
+        done, _, _ = self.fix(REPAIRS / "two-hooks.json", "--id", "$json.body.order_id", *QUICK)
+        expect_in("two unrelated webhooks", "which trigger an --id is for", done.stderr)
         report, _ = self.repaired(source, "--id", hook, "--id", form, *QUICK)
         texts = {change["node"]: change["text"] for change in report["changes"]}
         for node, field in (("Welcome", "body.ref"), ("Forward", "Topic"), ("Relay", "update_id")):
             expect_in(f"the claim of {node}", field, texts[node])
+
+    def digest(self):
+        """an email about several rows gets no claim on one of them"""
+        done, report, output = self.fix(REPAIRS / "digest.json", *QUICK)
+        expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "no-repair", False))
+        expect_in("the reason", "makes one item of several rows", str(report["notes"]))
+
+    def resend(self):
+        """in a loop, a refused message is sent again, an unsure one is not, and the others are sent in both cases"""
+        report, _ = self.repaired(REPAIRS / "loop-resend.json", *(skip for skip in QUICK if "rate-limited" not in skip))
+        cells = {cell["fault"]: cell for cell in report["after"]["cells"] if cell["call"] == 1}
+        expect("an unsure message", (cells["no-answer"]["counts"], cells["no-answer"]["review"]), ([1, 1, 1], True))
+        expect("a refused one", (cells["rate-limited"]["counts"], cells["rate-limited"]["review"]), ([1, 1, 1], False))
 
     def replaced_guard(self):
         """a claim makes a guard that the drill has replaced irrelevant"""
@@ -172,7 +187,7 @@ class Repairs(Verdicts):
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     binary, installed, postgres, *names = sys.argv[1:]
-    more = "known twice unclear_id ids expressions constant_id no_repair agent replaced_guard unreached postgres".split()
+    more = "known twice unclear_id ids expressions constant_id no_repair agent digest resend replaced_guard unreached postgres".split()
     with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repairs.") as folder:
         repairs = Repairs(here, installed, folder)
         for name in names or ("order", *(more if IS_FULL else ())):

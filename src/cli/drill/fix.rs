@@ -15,7 +15,7 @@ use super::workflows::{Series, SeriesResult};
 use crate::cli::serve::Signals;
 use crate::cli::{CommandError, CommandOutcome, Console};
 use crate::drill::report::{RepairReport, RepairResult};
-use crate::drill::{Differences, Verdict, quoted, repeated_writes};
+use crate::drill::{Differences, Subject, Verdict, quoted, repeated_writes};
 use crate::input::STDIN;
 use crate::n8n::{GivenWorkflow, Library, Repair, RepairError, RepairOptions, RepeatedWrite, Store, UnclearId};
 use crate::terminal::printable;
@@ -114,17 +114,20 @@ impl Fix {
             _ => Vec::new(),
         };
         let (mut stubborn, mut last) = (BTreeSet::new(), None::<(Repair, SeriesResult)>);
+        let mut notes = Vec::new();
         for _ in 0..MAX_ROUNDS {
             let repair = original
                 .repair(at, &repeated, &stubborn, &options)
                 .map_err(|error| self.cannot_repair(error))?;
+            notes.clone_from(&repair.notes);
             if repair.steps.is_empty() || last.as_ref().is_some_and(|(last, _)| last.workflow == repair.workflow) {
                 break;
             }
             console.say("Drilling the repaired workflow…");
             let mut given = given.clone();
             given[at].replace(output, &repair.workflow);
-            let after = drilled(&series, &n8n.library(given), at, signals, console).await?;
+            let mut after = drilled(&series, &n8n.library(given), at, signals, console).await?;
+            keep_unproven_branches(&before, &mut after);
             let left = all_repeated(&after);
             // Without its retries, a node that goes on after an error loses work unnoticed.
             let is_lost = after.set.verdict() == Verdict::Lost;
@@ -142,7 +145,7 @@ impl Fix {
                     after: None,
                     steps: Vec::new(),
                     output: None,
-                    notes: Vec::new(),
+                    notes,
                 },
                 String::new(),
             ));
@@ -153,7 +156,6 @@ impl Fix {
             () = signals.next() => return Err(stopped()),
         };
         let file = given[at].file_with(&text, &repair.workflow);
-        let mut notes = repair.notes;
         notes.extend((!self.skip.is_empty()).then(|| "The proof lacks the scenarios of --skip.".to_owned()));
         Ok((
             RepairReport {
@@ -237,6 +239,18 @@ impl Fix {
             }
         };
         CommandError::Usage(format!("{}: {why}", printable(&self.file)))
+    }
+}
+
+/// A drill leaves an inconclusive branch out, because no event may take it. One that had a duplicate before must count.
+fn keep_unproven_branches(before: &SeriesResult, after: &mut SeriesResult) {
+    for (subject, drilled) in &after.triggers {
+        let is_it = |other: &Subject| (&other.trigger, &other.reach) == (&subject.trigger, &subject.reach);
+        let mut earlier = before.set.drills().iter();
+        let had_duplicate = earlier.any(|(other, outcome)| is_it(other) && outcome.verdict() == Verdict::Duplicate);
+        if had_duplicate && !after.set.drills().iter().any(|(other, _)| is_it(other)) {
+            after.set.add(subject.clone(), drilled.outcome.clone());
+        }
     }
 }
 

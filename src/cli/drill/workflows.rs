@@ -299,11 +299,17 @@ impl Pass<'_, '_> {
         for change in &workflow.changes {
             self.console.say(&format!("  {change}"));
         }
-        let options = (self.series.options)(Trigger::Workflow {
+        let mut options = (self.series.options)(Trigger::Workflow {
             event: workflow.event(),
             arguments: self.arguments_of(at, case, &workflow, has_others),
             workflow: Arc::clone(&workflow),
         });
+        let earlier = self.result.triggers.iter().filter(|(subject, drilled)| {
+            subject.trigger.as_ref() == Some(&case.trigger)
+                && (subject.reach.is_none() || drilled.outcome.verdict() != Verdict::Inconclusive)
+        });
+        let drilled_nodes = earlier.flat_map(|(_, drilled)| drilled.outcome.nodes()).collect();
+        options.drilled_nodes = self.series.is_for_repair.then_some(drilled_nodes);
         let mut outcome = run_drill(&options, self.signals, self.console).await?;
         if !self.series.is_for_repair {
             outcome.fix_command = self.fix_command(at, &workflow);

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::canvas::{Canvas, STEP, node};
 use super::event_id::EventIds;
 use super::expressions::{literal, reference, with_item, with_reference};
+use super::retries::{is_refusal, reachable};
 use crate::n8n::claims::{FIELD, is_claim_node};
 use crate::n8n::flow::{Flow, continues, kind, name, service};
 
@@ -19,6 +20,8 @@ pub(super) struct Claim {
     /// The name that its jobs have. Two nodes that do the same job share it.
     pub(super) job: String,
     pub(super) ids: EventIds,
+    /// Whether another node takes the job over if the service refuses it.
+    pub(super) has_resend: bool,
 }
 
 impl Claim {
@@ -40,10 +43,17 @@ impl Claim {
             .map(str::to_owned)
             .collect();
         // After a repeat, the write has not run, and its result comes from the claim.
+        let behind = reachable(&flow, next.iter().map(String::as_str).collect(), |node| node != write);
+        let helpers = behind
+            .iter()
+            .filter(|node| **node != write)
+            .flat_map(|node| flow.helpers(node));
+        let readers: Vec<_> = helpers
+            .flat_map(|helper| flow.from(helper))
+            .chain(behind.iter().copied())
+            .collect();
         let is_reader = |reader: &str| {
-            reader != write
-                && next.iter().any(|next| flow.from(next).contains(reader))
-                && !flow.node(reader).is_some_and(is_claim_node)
+            reader != write && readers.contains(&reader) && !flow.node(reader).is_some_and(is_claim_node)
         };
         canvas.rewrite(is_reader, |text| with_reference(text, write, &record));
         // `$node[…]` and `$itemIndex` go by position, which changes when Route holds items back.
@@ -113,14 +123,14 @@ impl Claim {
 
     fn record_fields(&self, write: &Value, claim: &str, route: &str, on_error: &str) -> Vec<(&'static str, String)> {
         let sent = format!("{}.all(0)", reference(route));
-        let mut failed = vec![
-            if on_error == "continueErrorOutput" {
-                "$prevNode.outputIndex === 1"
-            } else {
-                IS_ERROR
+        let is_resent = format!("$prevNode.outputIndex === 1 && {}", is_refusal("$json.error"));
+        let mut failed = vec![match on_error {
+            "continueErrorOutput" if self.has_resend => {
+                format!("$prevNode.outputIndex === 1 && !{}", is_refusal("$json.error"))
             }
-            .to_owned(),
-        ];
+            "continueErrorOutput" => "$prevNode.outputIndex === 1".to_owned(),
+            _ => IS_ERROR.to_owned(),
+        }];
         // A node that fails as a whole passes its input on as if it had succeeded. These catch their errors, and may return their input.
         if !matches!(service(write), "httpRequest" | "googleSheets" | "executeWorkflow") && !must_stop(write) {
             // n8n 2.41 evaluates `[$itemIndex]?.json` to nothing.
@@ -128,29 +138,33 @@ impl Claim {
                 "JSON.stringify($json) === JSON.stringify({sent}.at($itemIndex)?.json)"
             ));
         }
-        vec![
+        // Files are not stored, so items that have some go on at once.
+        let has_files = or_null(&format!("{}.all(0).some(item => item.binary)", reference(name(write))));
+        let is_awaited = format!(
+            "!$itemIndex && {}.all(1).some(item => item.json.{FIELD}.job)\n    && !{has_files}",
+            reference(route)
+        );
+        let mut fields = vec![
             ("step", literal("record")),
             ("write", literal(&self.job)),
             ("run", format!("$node[{}].runIndex", literal(claim))),
             ("onError", literal(on_error)),
-            (
-                "isAwaited",
-                format!(
-                    "!$itemIndex && {}.all(1).some(item => item.json.{FIELD}.job)",
-                    reference(route)
-                ),
-            ),
+            ("isAwaited", is_awaited),
             ("failed", failed.join("\n    || ")),
             (
                 "sent",
                 format!("$itemIndex ? null : {sent}.map(item => item.pairedItem.item)"),
             ),
-            (
-                "from",
-                "$($prevNode.name).all($prevNode.outputIndex)[$itemIndex].pairedItem".to_owned(),
-            ),
-        ]
+            ("from", or_null(&format!("{}.item.pairedItem.item", reference(route)))),
+        ];
+        fields.extend(self.has_resend.then_some(("isResent", is_resent)));
+        fields
     }
+}
+
+/// Guards an expression that fails if an item is not paired, or if `all()` meets the error of a broken connection.
+fn or_null(expression: &str) -> String {
+    format!("(() => {{ try {{ return {expression}; }} catch (error) {{ return null; }} }})()")
 }
 
 /// Returns whether only a stop shows that a node has failed, because it may give its input back after a success, too. A model's node
@@ -172,7 +186,7 @@ fn must_stop(node: &Value) -> bool {
 }
 
 /// Returns the Loop Over Items whose body has a node.
-fn innermost_loop<'f>(flow: &'f Flow, write: &str) -> Option<&'f str> {
+pub(super) fn innermost_loop<'f>(flow: &'f Flow, write: &str) -> Option<&'f str> {
     let loops = flow
         .nodes
         .iter()

@@ -94,6 +94,26 @@ impl EventIds {
     }
 }
 
+fn has_no_event(guards: Guards<'_>, (trigger, origin): (&str, Origin)) -> bool {
+    origin == Origin::Clock
+        || guards
+            .flow
+            .node(trigger)
+            .is_some_and(|node| service(node) == "manualTrigger")
+}
+
+/// Returns the node whose items are the events at a write, if one execution handles several.
+pub(super) fn list_of_events<'g>(
+    guards: Guards<'g>,
+    (trigger, origin): (&'g str, Origin),
+    write: &str,
+) -> Option<&'g str> {
+    match has_no_event(guards, (trigger, origin)) {
+        true => work_list(guards, trigger, write),
+        false => Some(trigger).filter(|_| origin == Origin::Poller),
+    }
+}
+
 /// Finds the id of the events of a trigger at a write.
 pub(super) fn find(
     guards: Guards<'_>,
@@ -101,14 +121,10 @@ pub(super) fn find(
     write: &str,
     given: Option<&GivenId>,
 ) -> Result<EventId, UnclearId> {
-    let has_no_event = origin == Origin::Clock
-        || guards
-            .flow
-            .node(trigger)
-            .is_some_and(|node| service(node) == "manualTrigger");
+    let has_no_event = has_no_event(guards, (trigger, origin));
     let is_per_item = has_no_event || origin == Origin::Poller;
-    let source = if has_no_event {
-        work_list(guards, trigger, write)
+    let source = if is_per_item {
+        list_of_events(guards, (trigger, origin), write)
     } else {
         Some(trigger)
     };

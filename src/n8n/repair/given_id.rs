@@ -83,8 +83,16 @@ impl GivenId {
     }
 }
 
-/// Says which of the given ids is for which trigger. Triggers of different kinds have different fields, so an id that names no node is
-/// only for those of one kind, and not for a trigger with a clear id while another lacks one.
+/// Returns the script of an id without the check that an id of several parts has.
+pub(super) fn without_check(script: &str) -> &str {
+    let joined = script
+        .split_once(".join('') ? ")
+        .and_then(|(_, rest)| rest.strip_suffix(" : undefined)"));
+    joined.unwrap_or(script)
+}
+
+/// Says which of the given ids is for which trigger. Each may have other fields, so an id that names no node is only for triggers of one
+/// kind that lead to one write, and not for a trigger with a clear id while another lacks one.
 pub(super) fn by_trigger<'p>(
     library: &Library,
     guards: Guards<'_>,
@@ -105,7 +113,12 @@ pub(super) fn by_trigger<'p>(
         }
     }
     let trigger_of = |one: &RepeatedWrite| flow.node(&one.site.trigger).unwrap_or(&Value::Null);
-    let needs_id = |one: &RepeatedWrite| matches!(one.how, Repetition::SecondRun | Repetition::Sweeper(_));
+    let needs_id = |one: &RepeatedWrite| {
+        matches!(
+            one.how,
+            Repetition::SecondRun | Repetition::Sweeper(_) | Repetition::Resend(_)
+        )
+    };
     let is_unclear = |one: &RepeatedWrite| {
         let origin = library.origin(trigger_of(one));
         event_id::find(guards, (&one.site.trigger, origin), &one.site.node, None).is_err()
@@ -115,13 +128,16 @@ pub(super) fn by_trigger<'p>(
             open.retain(|one| is_preferred(one));
         }
     }
-    let is_one_kind = open
-        .iter()
-        .all(|one| trigger_of(one)["type"] == trigger_of(open[0])["type"]);
+    let are_alike = open.iter().all(|one| {
+        let is_shared = |other: &&RepeatedWrite| {
+            flow.leads(&one.site.trigger, &other.site.node) && other.site.trigger == open[0].site.trigger
+        };
+        trigger_of(one)["type"] == trigger_of(open[0])["type"] && open.iter().any(is_shared)
+    });
     let triggers: BTreeSet<_> = open.iter().map(|one| one.site.trigger.as_str()).collect();
     match general[..] {
         [] => {}
-        [id] if is_one_kind => given.extend(triggers.into_iter().map(|trigger| (trigger, id))),
+        [id] if are_alike => given.extend(triggers.into_iter().map(|trigger| (trigger, id))),
         _ => return Err(RepairError::AmbiguousId(triggers.into_iter().map(reference).collect())),
     }
     Ok(given)

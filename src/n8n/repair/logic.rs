@@ -91,7 +91,7 @@ pub(super) fn add(canvas: &mut Canvas, store: &Store, table: &str) {
 }
 
 /// Returns the body of a function of `scripts.js`, without its types.
-pub(super) fn body_of(function: &str) -> String {
+fn body_of(function: &str) -> String {
     let lines = include_str!("scripts.js")
         .lines()
         .skip_while(|line| !line.starts_with(&format!("export function {function}(")));

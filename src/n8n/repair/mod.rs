@@ -40,6 +40,8 @@ pub(crate) struct RepeatedWrite {
     pub(crate) how: Repetition,
     /// The header in which its provider enforces a key.
     pub(crate) key_header: Option<String>,
+    /// The nodes that made one item of several.
+    pub(crate) mergers: BTreeSet<String>,
 }
 
 /// Where a call is made. Each name is that of a node in the workflow that is repaired.
@@ -112,6 +114,7 @@ struct Planner<'p> {
     tag: String,
     claims: Vec<Claim>,
     steps: Vec<RepairStep>,
+    notes: Vec<String>,
 }
 
 impl Library {
@@ -147,6 +150,7 @@ impl Library {
             tag: format!("{:032x}", XxHash3_128::oneshot(identity.to_string().as_bytes()))[..10].to_owned(),
             claims: Vec::new(),
             steps: Vec::new(),
+            notes: Vec::new(),
         };
         let mut seen = Vec::new();
         for one in repeated {
@@ -178,15 +182,16 @@ impl Planner<'_> {
     /// Chooses the repair for all duplicates of one write.
     fn repair(&mut self, all: &[&RepeatedWrite], is_stubborn: bool) -> Result<(), UnclearId> {
         let Site { node, write, .. } = &all[0].site;
-        let ids = self.ids(all.iter().map(|one| &one.site));
-        let is_resent = all.iter().any(|one| matches!(one.how, Repetition::Sweeper(_)));
-        let has_other = all.iter().any(|one| matches!(one.how, Repetition::Resend(_)));
-        let is_own = write.as_ref() == Some(node) && !is_stubborn && !is_resent && !has_other;
+        let (ids, merger) = (self.ids(all.iter().map(|one| &one.site)), self.merger(all));
+        let has = |is: &dyn Fn(&Repetition) -> bool| all.iter().any(|one| is(&one.how));
+        let has_other = has(&|how| matches!(how, Repetition::Sweeper(_) | Repetition::Resend(_)));
+        let is_own = write.as_ref() == Some(node) && !is_stubborn && !has_other && merger.is_none();
         if let Some(ids) = ids.as_ref().ok().filter(|_| is_own)
             && (self.add_key(node, all[0].key_header.as_deref(), ids) || self.upsert(node, ids))
         {
             return Ok(());
         }
+        let mut has_resend = false;
         for one in all {
             let text = match (&one.how, write) {
                 (Repetition::Retry(retrying), _) => {
@@ -195,27 +200,54 @@ impl Planner<'_> {
                 (Repetition::Loop, Some(write)) => {
                     retries::cut_loop(&mut self.canvas, self.guards, write).map(|text| (write, text))
                 }
-                (Repetition::Resend(other), Some(write)) => {
-                    retries::check_before_resend(&mut self.canvas, write, other).map(|text| (write, text))
+                // Only its claim tells a person about an item that is not sent again.
+                (Repetition::Resend(other), Some(write)) if !has_resend && merger.is_none() => {
+                    let text = retries::check_before_resend(&mut self.canvas, write, other);
+                    has_resend = text.is_some();
+                    text.map(|text| (write, text))
                 }
                 _ => None,
             };
             text.into_iter()
                 .for_each(|(node, text)| self.step(node, "no-retry", text));
         }
-        let runs_again = is_resent || all.iter().any(|one| one.how == Repetition::SecondRun);
-        match ids {
-            Ok(ids) if runs_again || is_stubborn => self.claim(node, node, ids),
-            Err(unclear) if runs_again => return Err(unclear),
+        let runs_again = has_resend || has(&|how| matches!(how, Repetition::SecondRun | Repetition::Sweeper(_)));
+        match (ids, merger) {
+            (_, Some(merger)) if runs_again => self.notes.push(format!(
+                "\"{}\" gets no claim, because \"{}\" makes one item of several rows, and a claim on one row would swallow the others. \
+                 Write each row by itself, or mark the rows first.",
+                printable(node),
+                printable(merger)
+            )),
+            (Ok(ids), None) if runs_again || is_stubborn => self.claim(node, node, ids, has_resend),
+            (Err(unclear), None) if runs_again => return Err(unclear),
             _ => {}
         }
         for one in all {
             if let Repetition::Sweeper(sweeper) = &one.how {
                 let ids = self.ids([sweeper].into_iter());
-                ids.into_iter().for_each(|ids| self.claim(&sweeper.node, node, ids));
+                ids.into_iter()
+                    .for_each(|ids| self.claim(&sweeper.node, node, ids, false));
             }
         }
         Ok(())
+    }
+
+    /// Returns the node that makes one item of the several events which an execution brings to a write, unless the user has named its id.
+    fn merger<'r>(&self, all: &[&'r RepeatedWrite]) -> Option<&'r str> {
+        all.iter().find_map(|RepeatedWrite { site, mergers, .. }| {
+            let is_named = self
+                .given
+                .get(site.trigger.as_str())
+                .is_some_and(|id| !id.nodes().is_empty());
+            let origin = self.library.origin(self.guards.flow.node(&site.trigger)?);
+            let source =
+                event_id::list_of_events(self.guards, (&site.trigger, origin), &site.node).filter(|_| !is_named)?;
+            let (before, behind) = (self.guards.flow.upstream(&site.node), self.guards.flow.from(source));
+            let is_between =
+                |node: &&str| *node != source && behind.contains(node) && (*node == site.node || before.contains(node));
+            mergers.iter().map(String::as_str).find(is_between)
+        })
     }
 
     fn ids<'s>(&self, sites: impl Iterator<Item = &'s Site>) -> Result<EventIds, UnclearId> {
@@ -322,7 +354,7 @@ impl Planner<'_> {
         true
     }
 
-    fn claim(&mut self, write: &str, job: &str, ids: EventIds) {
+    fn claim(&mut self, write: &str, job: &str, ids: EventIds, has_resend: bool) {
         let flow = self.guards.flow;
         let has_claim = flow
             .before(write)
@@ -347,6 +379,7 @@ impl Planner<'_> {
             write: write.to_owned(),
             job: job.to_owned(),
             ids,
+            has_resend,
         });
     }
 
@@ -378,7 +411,11 @@ impl Planner<'_> {
         Ok(Repair {
             workflow: self.canvas.json,
             steps: self.steps,
-            notes: needs_handler.then(|| note.to_owned()).into_iter().collect(),
+            notes: self
+                .notes
+                .into_iter()
+                .chain(needs_handler.then(|| note.to_owned()))
+                .collect(),
         })
     }
 }
@@ -386,7 +423,7 @@ impl Planner<'_> {
 fn shown(ids: &EventIds) -> String {
     ids.all
         .iter()
-        .map(|id| printable(&id.expression))
+        .map(|id| printable(given_id::without_check(&id.expression)))
         .collect::<Vec<_>>()
         .join(" or ")
 }

@@ -5,10 +5,16 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::canvas::{Canvas, STEP, node};
-use super::logic::body_of;
+use super::claim::{equals, innermost_loop};
+use super::expressions::reference;
 use crate::n8n::flow::{Flow, name, service};
 use crate::n8n::store::Guards;
 use crate::terminal::printable;
+
+/// The messages with which n8n's nodes report that a request was refused. Only the next node can also read an error's status.
+const REFUSAL: &str = "^(4\\d\\d\\b|bad request|authorization failed|unauthorized|payment required|forbidden|not found|method not allowed\
+    |your request is invalid|the resource you are requesting could not|slack error response(?!.*(internal|fatal|timeout)))\
+    |too many requests|try spacing your requests|refused the connection|ECONNREFUSED|recipients were rejected";
 
 /// Turns a node's Retry On Fail off. Returns what was done.
 pub(super) fn turn_off(canvas: &mut Canvas, name: &str) -> Option<String> {
@@ -56,36 +62,61 @@ pub(super) fn cut_loop(canvas: &mut Canvas, guards: Guards<'_>, write: &str) -> 
     ))
 }
 
-/// Lets the error branch of a write go on to a node that sends the same only if the service has refused it. Returns what was done.
+/// Returns the JavaScript for whether an error shows that its request has had no effect.
+pub(super) fn is_refusal(error: &str) -> String {
+    format!("/{REFUSAL}/i.test(String({error}?.message ?? {error}))")
+}
+
+/// Lets a node that sends the same after a write's error run only if the service has refused that write. Returns what was done.
 pub(super) fn check_before_resend(canvas: &mut Canvas, write: &str, resend: &str) -> Option<String> {
     let flow = Flow::new("", &canvas.json);
-    let (error, script) = (flow.error_output(write)?, body_of("requireRefusal"));
-    let is_open = |next: &&str| {
-        flow.from(next).contains(resend)
-            && flow
-                .node(next)
-                .is_some_and(|node| node["parameters"]["jsCode"] != script)
+    let outputs = flow.outputs(write);
+    let behind = |output: usize| {
+        reachable(&flow, outputs.get(output).cloned().unwrap_or_default(), |node| {
+            node != write
+        })
     };
-    let next = flow.outputs(write).into_iter().nth(error)?.into_iter().find(is_open)?;
+    if !behind(flow.error_output(write)?).contains(resend) || behind(0).contains(resend) {
+        return None;
+    }
     let (check, (x, y)) = (
         canvas.free_name(&format!("Was {write} refused?")),
-        canvas.position(write),
+        canvas.position(resend),
     );
+    let item = match flow.before(resend)[..] {
+        [only] if only == write => "$json".to_owned(),
+        _ => format!("{}.item.json", reference(write)),
+    };
+    let condition = format!("String({})", is_refusal(&format!("{item}.error")));
+    canvas.make_room((x, y), 1, &[]);
+    canvas.edit(resend, |node| node["position"] = json!([x + STEP, y]));
+    canvas.redirect(resend, &check, |_, _| true);
     canvas.add(
-        node(&check, "code", 2.0, &json!({"jsCode": script})),
-        canvas.place_below((x + STEP, y)),
+        node(
+            &check,
+            "if",
+            2.2,
+            &json!({"conditions": equals(&condition, "true"), "options": {}}),
+        ),
+        (x, y),
     );
-    canvas.redirect(next, &check, |from, output| (from, output) == (write, error));
-    canvas.connect(&check, 0, next, 0);
+    canvas.connect(&check, 0, resend, 0);
+    // An item in review must not hold up those behind it.
+    if let Some(batches) = innermost_loop(&flow, resend) {
+        canvas.connect(&check, 1, batches, 0);
+    }
     Some(format!(
-        "leads to \"{}\" only if the service has refused it. Any other error ends at \"{}\"",
-        printable(resend),
-        printable(&check)
+        "is sent again by \"{}\" only if the service has refused it",
+        printable(resend)
     ))
 }
 
 /// Returns these nodes and those behind them, going on only behind the nodes that `passes`.
-fn reachable<'f>(flow: &'f Flow, mut next: Vec<&'f str>, passes: impl Fn(&str) -> bool) -> BTreeSet<&'f str> {
+pub(super) fn reachable<'f>(
+    flow: &'f Flow,
+    mut next: Vec<&'f str>,
+    passes: impl Fn(&str) -> bool,
+) -> BTreeSet<&'f str> {
     let mut found = BTreeSet::new();
     while let Some(node) = next.pop() {
         if found.insert(node) && passes(node) {

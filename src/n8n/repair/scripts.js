@@ -1,4 +1,4 @@
-// The Code nodes that a repair adds. Each gets the body of a function, with the names of nodes in the places of `{…}`.
+// The Code nodes of the claim logic. Each gets the body of a function, with the names of nodes in the places of `{…}`.
 
 /** @typedef {any} Json */
 /** @typedef {{ json: Json, binary?: object, pairedItem?: number | { item: number } }} Item */
@@ -35,8 +35,7 @@ export function decideOutcome($, $input) {
   const isClean = !calls.some(call => call.failed) && (onError !== 'continueErrorOutput' || calls.length >= sent.length);
   const sources = calls.map((call, index) => {
     if (isClean && calls.length === sent.length) return sent[index];
-    const from = [call.from].flat();
-    return (from.length === 1 ? sent[from[0]?.item ?? from[0]] : undefined) ?? (isClean ? sent[0] : undefined);
+    return call.from ?? (isClean ? sent[0] : undefined);
   });
 
   return $input.all().flatMap(({ json: row }, pairedItem) => {
@@ -47,7 +46,7 @@ export function decideOutcome($, $input) {
     const results = items.map((index, position) => {
       const own = calls.filter((_, at) => sources[at] === index);
       const hasResult = sent.includes(index) && (isClean || (own.length > 0 && !own.some(call => call.failed)));
-      return hasResult ? own.map(call => call.item) : known[position] ?? null;
+      return hasResult ? own.filter(call => !call.isResent).map(call => call.item) : known[position] ?? null;
     });
     const state = results.every(Boolean) ? 'done' : 'review';
     return [{ json: { job: row.job, holder: row.holder, state, results: JSON.stringify(results) }, pairedItem }];
@@ -78,6 +77,7 @@ export function reply($, $input) {
     /** @type {(stored: Json) => Json[]} */
     const resultsOf = ({ results, job, position }) => {
       if (!job) return results;
+      if (!isAwaited) return [];
       const row = $('{own}').all().find(({ json }) => json.job === job)?.json;
       if (row?.state === 'pending') throw new Error(`"${write}" must run first, so keep it above its Record node`);
       // A failed item goes on as it would without the others.
@@ -85,7 +85,7 @@ export function reply($, $input) {
     };
     return calls.flatMap((call, index) => {
       if (call.item.ackdrop) return resultsOf(call.item.ackdrop).map(json => paired(json, index));
-      return isAwaited || (call.failed && onError === 'continueErrorOutput') ? [] : [unchanged(call, index)];
+      return isAwaited || call.isResent || (call.failed && onError === 'continueErrorOutput') ? [] : [unchanged(call, index)];
     });
   }
 
@@ -120,18 +120,4 @@ export function reply($, $input) {
   // Some items are done and some new. The new ones are written first, and then all go on together and in their order.
   const first = replies.map((reply, index) => (isDone(reply) ? paired({ ackdrop: { state: 'held' } }, index) : reply));
   return [...first, ...replies.map((reply, index) => awaited.get(index) ?? reply).filter(isDone)];
-}
-
-/** @type {($input: Node) => Item[]} */
-export function requireRefusal($input) {
-  // Only a request that was refused is sure to have had no effect. After any other error, sending again may make a duplicate.
-  const refusal = /^(4\d\d\b|bad request|authorization failed|unauthorized|payment required|forbidden|not found|method not allowed|too many requests|your request is invalid|the resource you are requesting could not|the service (is receiving too many|refused the connection))/i;
-  for (const { json: { error } } of $input.all()) {
-    const message = String(error?.message ?? error);
-    const status = Number(error?.httpCode ?? error?.status);
-    if (!(status >= 400 ? status < 500 : refusal.test(message))) {
-      throw new Error(`Please review. The write before this node failed (${message}), and may have taken effect`.replaceAll(':', ''));
-    }
-  }
-  return $input.all();
 }
