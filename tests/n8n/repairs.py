@@ -25,6 +25,8 @@ QUICK = [f"--skip={scenario}" for scenario in SLOW]
 KNOWN = {
     WORKFLOWS / "1-naive.json": {"key", "no-retry", "claim"},
     REPAIRS / "airtable.json": {"upsert"},
+    # The result of the second write equals its input.
+    REPAIRS / "equal-results.json": {"claim"},
     REPAIRS / "resend.json": {"no-retry", "claim"},
     REPAIRS / "rows.json": {"claim"},
     # If its login fails, n8n passes the node's input on as if it were the result.

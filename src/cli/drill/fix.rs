@@ -242,10 +242,14 @@ impl Fix {
     }
 }
 
+fn is_same_branch(one: &Subject, other: &Subject) -> bool {
+    (&one.trigger, &one.reach) == (&other.trigger, &other.reach)
+}
+
 /// A drill leaves an inconclusive branch out, because no event may take it. One that had a duplicate before must count.
 fn keep_unproven_branches(before: &SeriesResult, after: &mut SeriesResult) {
     for (subject, drilled) in &after.triggers {
-        let is_it = |other: &Subject| (&other.trigger, &other.reach) == (&subject.trigger, &subject.reach);
+        let is_it = |other| is_same_branch(subject, other);
         let mut earlier = before.set.drills().iter();
         let had_duplicate = earlier.any(|(other, outcome)| is_it(other) && outcome.verdict() == Verdict::Duplicate);
         if had_duplicate && !after.set.drills().iter().any(|(other, _)| is_it(other)) {
@@ -278,16 +282,25 @@ async fn compare(
 ) -> Result<Differences, CommandError> {
     let mut differences = Differences::default();
     for (subject, old) in &before.triggers {
-        match after
-            .triggers
-            .iter()
-            .find(|(other, _)| (&other.trigger, &other.reach) == (&subject.trigger, &subject.reach))
-        {
-            Some((_, new)) => differences.add(&server.client, old, new).await.map_err(usage)?,
-            None => differences
-                .fault_free
-                .push(format!("{} no longer runs to its end.", subject.title())),
+        if let Some((_, new)) = after.triggers.iter().find(|(other, _)| is_same_branch(subject, other)) {
+            differences.add(&server.client, old, new).await.map_err(usage)?;
+            continue;
         }
+        let drills = after
+            .set
+            .drills()
+            .iter()
+            .filter_map(|(other, outcome)| Some((other, outcome.error()?)));
+        let mut failures = drills.chain(after.failed_branches.iter().map(|(other, why)| (other, why.as_str())));
+        let why = failures
+            .find(|(other, _)| is_same_branch(subject, other))
+            .map(|(_, why)| format!(" {why}"));
+        let text = format!(
+            "{} no longer runs to its end.{}",
+            subject.title(),
+            why.unwrap_or_default()
+        );
+        differences.fault_free.push(text);
     }
     Ok(differences)
 }

@@ -37,6 +37,8 @@ pub(super) struct SeriesResult {
     pub(super) set: DrillSet,
     /// For a repair, the triggers and branches that could be drilled.
     pub(super) triggers: Vec<(Subject, DrilledTrigger)>,
+    /// The further branches that could not be drilled, each with the reason.
+    pub(super) failed_branches: Vec<(Subject, String)>,
     pub(super) is_stopped: bool,
 }
 
@@ -251,6 +253,9 @@ impl Pass<'_, '_> {
                 unreached.retain(|write| left.contains(write));
                 is_open = self.series.is_for_repair || other.verdict() != Verdict::Duplicate;
                 self.result.set.add(subject(given, Some(&branch)), other);
+            } else if let Some(error) = other.error() {
+                let failure = (subject(given, Some(&branch)), error.to_owned());
+                self.result.failed_branches.push(failure);
             }
         }
         if self.result.is_stopped && !tried.is_empty() {

@@ -133,9 +133,9 @@ impl Claim {
         }];
         // A node that fails as a whole passes its input on as if it had succeeded. These catch their errors, and may return their input.
         if !matches!(service(write), "httpRequest" | "googleSheets" | "executeWorkflow") && !must_stop(write) {
-            // n8n 2.41 evaluates `[$itemIndex]?.json` to nothing.
+            // Only an item from the claim has an `index`. n8n 2.41 evaluates `[$itemIndex]?.json` to nothing.
             failed.push(format!(
-                "JSON.stringify($json) === JSON.stringify({sent}.at($itemIndex)?.json)"
+                "($input.item.index >= 0 && JSON.stringify($json) === JSON.stringify({sent}.at($itemIndex)?.json))"
             ));
         }
         // Files are not stored, so items that have some go on at once.

@@ -1,7 +1,7 @@
 // The Code nodes of the claim logic. Each gets the body of a function, with the names of nodes in the places of `{…}`.
 
 /** @typedef {any} Json */
-/** @typedef {{ json: Json, binary?: object, pairedItem?: number | { item: number } }} Item */
+/** @typedef {{ json: Json, binary?: object, index?: number, pairedItem?: number | { item: number } }} Item */
 /** @typedef {{ all: (output?: number) => Item[] }} Node */
 /** @typedef {(name: string) => Node} Nodes */
 
@@ -89,7 +89,9 @@ export function reply($, $input) {
     });
   }
 
-  const replies = calls.map(unchanged);
+  // Record knows by `index` that a failed node has passed its input on, although a result may have the same fields.
+  /** @type {Item[]} */
+  const replies = calls.map((call, index) => ({ ...unchanged(call, index), index }));
   const awaited = new Map();
   const jobs = $('{list}').all().map(({ json }) => json);
   const found = jobs.length ? $('{find}').all().map(({ json }) => json) : [];
