@@ -98,7 +98,7 @@ impl Fix {
             n8n = drill.start_n8n(&given, &setup, console) => Arc::new(n8n?),
             () = signals.next() => return Err(stopped()),
         };
-        let series = Series {
+        let mut series = Series {
             drill,
             server,
             setup: &setup,
@@ -106,9 +106,11 @@ impl Fix {
             n8n: Arc::clone(&n8n),
             arguments,
             is_for_repair: true,
+            required: Vec::new(),
         };
         let original = n8n.library(given.clone());
         let before = drilled(&series, &original, at, signals, console).await?;
+        series.required = before.triggers.iter().map(|(subject, _)| subject.clone()).collect();
         let mut repeated = match before.set.verdict() {
             Verdict::Duplicate => all_repeated(&before),
             _ => Vec::new(),

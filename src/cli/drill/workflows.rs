@@ -30,6 +30,8 @@ pub(super) struct Series<'s> {
     pub(super) arguments: Vec<String>,
     /// Whether a repair follows, which must know the duplicates of all branches.
     pub(super) is_for_repair: bool,
+    /// The branches to drill even if another drill reaches their writes, so that a repair can be compared with its original.
+    pub(super) required: Vec<Subject>,
 }
 
 #[derive(Default)]
@@ -102,6 +104,7 @@ impl Drill {
             n8n,
             arguments,
             is_for_repair: false,
+            required: Vec::new(),
         };
         let is_chosen = is_alone || self.file.chosen.is_some();
         set.append(series.run(&library, &selected, is_chosen, signals, console).await?.set);
@@ -238,8 +241,15 @@ impl Pass<'_, '_> {
         let mut is_open = is_whole && (self.series.is_for_repair || outcome.verdict() != Verdict::Duplicate);
         unreached.sort_by_key(|(_, retries)| !retries);
         let mut tried = Vec::new();
+        let required = self
+            .series
+            .required
+            .iter()
+            .filter(|one| one.trigger.as_ref() == Some(&case.trigger));
+        let required: Vec<_> = required.filter_map(|one| one.reach.clone()).collect();
         while is_open && !self.result.is_stopped && tried.len() < MAX_BRANCHES {
-            let Some((node, _)) = unreached.iter().find(|(node, _)| !tried.contains(node)) else {
+            let mut nodes = required.iter().chain(unreached.iter().map(|(node, _)| node));
+            let Some(node) = nodes.find(|node| !tried.contains(*node)) else {
                 break;
             };
             let mut branch = case.clone();
