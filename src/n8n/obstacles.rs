@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::bundle::Member;
 use super::change::{Change, ChangeKind};
-use super::claims::{is_claim, is_record};
+use super::claims::{is_claim, is_claim_node, is_record, uses_claims};
 use super::event::item;
 use super::execution::Execution;
 use super::flow::{Flow, continues, service, short_kind, text};
@@ -37,6 +37,12 @@ impl Member {
                 .flow
                 .names()
                 .filter(is_busy)
+                .filter(|name| {
+                    !self
+                        .flow
+                        .node(name)
+                        .is_some_and(|node| uses_claims(node) || is_claim_node(node))
+                })
                 .min_by_key(|name| !self.can_stub(types, name))?
                 .to_owned();
             let why = "it did not end".to_owned();

@@ -130,7 +130,8 @@ impl Rehearsal<'_> {
             }
             Err(StageError::Other(error)) => return Err(error),
         };
-        let limit = if self.source.mends {
+        // Each claim takes two more executions, so a repaired workflow may be slow without hanging.
+        let limit = if self.source.mends && !self.bundle.nodes().any(uses_claims) {
             self.source.timeout.min(MENDING_LIMIT)
         } else {
             self.source.timeout

@@ -189,7 +189,21 @@ class Repairs(Verdicts):
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     binary, installed, postgres, *names = sys.argv[1:]
-    more = "known twice unclear_id ids expressions constant_id no_repair agent digest resend replaced_guard unreached postgres".split()
+    more = [
+        "known",
+        "twice",
+        "unclear_id",
+        "ids",
+        "expressions",
+        "constant_id",
+        "no_repair",
+        "agent",
+        "digest",
+        "resend",
+        "replaced_guard",
+        "unreached",
+        "postgres",
+    ]
     with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repairs.") as folder:
         repairs = Repairs(here, installed, folder)
         for name in names or ("order", *(more if IS_FULL else ())):
