@@ -1,6 +1,7 @@
 //! The calls of other clients that use the server at the same time.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::request::Request;
 use super::run::Run;
@@ -73,11 +74,42 @@ impl Neighbours {
             .filter(is_uneven)
             .map(|(shape, _)| shape.clone())
             .collect();
-        for (run, marked) in runs.into_iter().zip(&marked) {
-            run.requests
-                .retain(|request| marked.contains(&request.id) || !found.sent(request));
-        }
+        runs.into_iter().for_each(|run| found.remove(run));
         found
+    }
+
+    /// Removes the calls of others from a run.
+    pub(super) fn remove(&self, run: &mut Run) {
+        let marked = run.marked();
+        run.requests
+            .retain(|request| marked.contains(&request.id) || !self.sent(request));
+    }
+
+    /// Counts the writes that a steady neighbour may have sent equally often in both runs: those that show no run, and either repeat or
+    /// name another number.
+    pub(super) fn maybe_steady(&self, run: &Run) -> BTreeMap<Shape, usize> {
+        let marked = run.marked();
+        let is_open =
+            |request: &&Arc<Request>| !self.scopes.is_empty() && request.wrote() && !marked.contains(&request.id);
+        let open = || run.requests.iter().filter(is_open);
+        let mut counts = BTreeMap::new();
+        open().for_each(|request| *counts.entry(shape(request)).or_default() += 1);
+        let named: BTreeSet<_> = open()
+            .filter(|request| self.names_other(request))
+            .map(|request| shape(request))
+            .collect();
+        counts.retain(|shape, count| *count > 1 || named.contains(shape));
+        counts
+    }
+
+    /// Learns which of those go on without any event, at half their rate or more. The workflow's own late calls do not fill two pauses.
+    pub(super) fn learn_steady(&mut self, run: &Run, pauses: &[Vec<Arc<Request>>; 2]) {
+        let goes_on = |(own, count): &(Shape, usize)| {
+            let in_pause = |pause: &Vec<Arc<Request>>| pause.iter().filter(|request| shape(request) == *own).count();
+            pauses.iter().all(|pause| 2 * in_pause(pause) >= *count)
+        };
+        let steady = self.maybe_steady(run).into_iter().filter(goes_on);
+        self.noise.extend(steady.map(|(shape, _)| shape));
     }
 
     /// Returns whether somebody else sent a request that shows no run.

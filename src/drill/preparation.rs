@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use http::Method;
+use tokio::time::{Instant, sleep};
 
 use super::assumption::Assumption;
 use super::baseline::{Baseline, BaselineCall};
@@ -35,11 +36,12 @@ pub(super) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
     let assumptions = [&options.assumptions[..], &node_assumptions(options, &provisional)].concat();
     let mut retries = 0..2;
     let (mut baseline, doubt) = loop {
+        let begun = Instant::now();
         let mut second = fault_free(session, &provisional, pace).await?;
         session.recorder.lock().fill(&mut first);
         let neighbours = match options.is_private {
             true => Neighbours::default(),
-            false => Neighbours::remove_from([&mut first, &mut second]),
+            false => remove_neighbours(session, [&mut first, &mut second], begun.elapsed()).await?,
         };
         let doubt = [&first, &second]
             .into_iter()
@@ -77,6 +79,32 @@ pub(super) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
             && options.workflow().is_none()
             && ends_early(session, &baseline, pace).await?);
     Ok((baseline, doubt.map(Doubt::Disturbed)))
+}
+
+/// Removes the calls of others from two runs, of which the second took `length`. If a call may be a steady neighbour's, two pauses show it.
+async fn remove_neighbours(
+    session: &Session<'_>,
+    [first, second]: [&mut Run; 2],
+    length: Duration,
+) -> Result<Neighbours, DrillError> {
+    let mut neighbours = Neighbours::remove_from([first, second]);
+    if neighbours.maybe_steady(second).is_empty() {
+        return Ok(neighbours);
+    }
+    let (mut pauses, mut last) = ([Vec::new(), Vec::new()], second.clone());
+    for pause in &mut pauses {
+        let after = session.recorder.lock().last_id();
+        let slept = session.options.stop.run_until_cancelled(sleep(length)).await;
+        slept.ok_or(DrillError::Stopped)?;
+        session.recorder.catch_up().await?;
+        // What comes while no run is under way is kept with the last one.
+        session.recorder.lock().fill(&mut last);
+        pause.extend(last.requests.iter().filter(|request| request.id > after).cloned());
+    }
+    neighbours.learn_steady(second, &pauses);
+    neighbours.remove(first);
+    neighbours.remove(second);
+    Ok(neighbours)
 }
 
 /// Returns what n8n's nodes say about their calls to services without a mock.

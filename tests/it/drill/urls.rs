@@ -1,7 +1,7 @@
 //! Drills of workflows behind a URL, which are not as simple as they look.
 
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use ackdrop::Suite;
 use serde_json::{Value, json};
@@ -264,6 +264,42 @@ async fn others_on_the_same_suite_neither_take_the_fault_nor_count() {
         },
     )
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_neighbour_that_calls_equally_often_in_each_run_does_not_count() {
+    for body in [r#"{"order":"17"}"#, r#"{"heartbeat":true}"#] {
+        with(
+            |b| b,
+            async |app: &App| {
+                let (suite, last_event) = (app.http(), Arc::new(Mutex::new(None::<Instant>)));
+                let seen = Arc::clone(&last_event);
+                // It rests during the runs, in each of which its calls come exactly twice.
+                let others = tokio::spawn(async move {
+                    loop {
+                        let last = *seen.lock().unwrap();
+                        if last.is_some_and(|last| last.elapsed() > Duration::from_millis(1400)) {
+                            post(suite, "paid", body).await;
+                        }
+                        tokio::time::sleep(Duration::from_millis(50)).await;
+                    }
+                });
+                let shop = workflow(move |event: String| {
+                    *last_event.lock().unwrap() = Some(Instant::now());
+                    async move {
+                        let is_done = post(suite, "paid", &event).await;
+                        post(suite, "paid", body).await;
+                        post(suite, "paid", body).await;
+                        if is_done { 200 } else { 500 }
+                    }
+                });
+                let found = drill(app, shop.await, &json!({"only": ["1:no-answer"]})).await;
+                others.abort();
+                assert_eq!(counts(&found), json!({"1:no-answer": [2]}), "{found:#}");
+            },
+        )
+        .await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
