@@ -27,7 +27,11 @@ fn repeated_write(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &D
     let is_same_try = run.try_number(first.id) == run.try_number(repeat.id) && result.name.call.is_some();
     let retrying = insight.retrying_node(times.0, times.1).filter(|_| is_same_try);
     let how = match (cause(outcome, result, duplicate), retrying) {
-        (Cause::InBaseline | Cause::Fallback | Cause::ModelRetry, _) => return None,
+        (Cause::InBaseline | Cause::Fallback, _) => return None,
+        (Cause::ModelRetry, _) => match insight.tool_called_again(times.0, times.1) {
+            Some(tool) => Repetition::Tool(tool),
+            None => Repetition::Retry(Insight::own_name(retrying?)?),
+        },
         (Cause::Sweeper, _) if let Some(other) = insight.site_at(times.1).filter(|other| *other != site) => {
             Repetition::Sweeper(other)
         }

@@ -24,6 +24,11 @@ pub(super) fn is_claim(node: &Value) -> bool {
     is_step(node, "claim")
 }
 
+/// Returns whether a model's tool calls its own workflow, which makes its write after a claim.
+pub(super) fn is_tool_caller(node: &Value) -> bool {
+    short_kind(node) == "toolWorkflow" && node["parameters"].to_string().contains("step: 'tool'")
+}
+
 /// Returns whether a node records the outcome of a write.
 pub(super) fn is_record(node: &Value) -> bool {
     is_step(node, "record")

@@ -7,7 +7,7 @@ use time::OffsetDateTime;
 
 use super::bundle::Entry;
 use super::change::{Change, ChangeKind};
-use super::claims::is_claim;
+use super::claims::{is_claim, is_claim_node};
 use super::execution::Execution;
 use super::flow::{continues, name, service, text};
 use super::insight::{Insight, Node, quoted};
@@ -252,7 +252,7 @@ impl Insight {
                 .filter(|node| seen.insert((at, *node)))
             {
                 let json = member.flow.node(node).unwrap_or(&Value::Null);
-                if let Some(callee) = member.calls.get(node) {
+                if let Some(callee) = member.calls.get(node).filter(|_| !is_claim_node(json)) {
                     let triggers = self.bundle.members[*callee]
                         .flow
                         .nodes

@@ -10,7 +10,7 @@ use super::bundle::Bundle;
 use super::claims::{is_claim_node, stops_after_error, uses_claims};
 use super::copy::{RETRY_PAUSE, SHORT_TIMEOUT, Variant};
 use super::execution::Execution;
-use super::flow::{continues, kind, name, service};
+use super::flow::{continues, kind, name, service, short_kind};
 use super::node_type::asks_model;
 use super::plan::Origin;
 use super::repair::Site;
@@ -228,6 +228,25 @@ impl Insight {
             })
         };
         { places }.find_map(site)
+    }
+
+    /// Returns the tool of the drilled workflow that made a call at one time, and was called anew for that of another. Of nested tools, it
+    /// is the outer one.
+    pub(crate) fn tool_called_again(&self, first: OffsetDateTime, repeat: OffsetDateTime) -> Option<String> {
+        let member = &self.bundle.members[0];
+        let is_it = |node: &Node<'_>| {
+            node.member == 0
+                && member.flow.connections[node.name()]["ai_tool"].is_array()
+                && !self.ran_from_to(*node, first, repeat)
+        };
+        let tools = self.all_at(first).into_iter().filter(is_it);
+        let outer = tools.max_by_key(|node| {
+            (
+                short_kind(node.json) != "agentTool",
+                member.calls.contains_key(node.name()),
+            )
+        });
+        outer.map(|node| node.name().to_owned())
     }
 
     /// Returns the agent of a tool, if it has only one.

@@ -74,6 +74,8 @@ pub(super) struct NodeTypes(Vec<NodeType>);
 #[serde(rename_all = "camelCase")]
 struct NodeType {
     name: String,
+    #[serde(default)]
+    display_name: String,
     version: OneOrMany,
     #[serde(default)]
     group: Vec<String>,
@@ -177,6 +179,18 @@ impl NodeTypes {
             Value::String(text) => text,
             Value::Null => String::new(),
             other => other.to_string(),
+        }
+    }
+
+    /// Returns what n8n tells a model about a tool that has no description of its own: "Send a message in Gmail".
+    pub(super) fn description(&self, tool: &Value) -> String {
+        let Some(kind) = self.find(tool) else {
+            return String::new();
+        };
+        let service = kind.display_name.trim_end_matches(" Tool");
+        match kind.action(tool, &self.text(tool, "operation")) {
+            "" => service.to_owned(),
+            action => format!("{action} in {service}"),
         }
     }
 

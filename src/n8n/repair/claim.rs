@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::canvas::{Canvas, STEP, node};
-use super::event_id::EventIds;
+use super::event_id::{EventId, EventIds};
 use super::expressions::{literal, reference, with_item, with_reference};
 use super::retries::{is_refusal, reachable};
 use crate::n8n::claims::{FIELD, is_claim_node};
@@ -19,9 +19,22 @@ pub(super) struct Claim {
     pub(super) write: String,
     /// The name that its jobs have. Two nodes that do the same job share it.
     pub(super) job: String,
-    pub(super) ids: EventIds,
+    pub(super) jobs: Jobs,
     /// Whether another node takes the job over if the service refuses it.
     pub(super) has_resend: bool,
+}
+
+/// What one job is.
+#[derive(Debug)]
+pub(super) enum Jobs {
+    Events(EventIds),
+    /// One call of a tool.
+    ToolCalls {
+        /// The JavaScript for the write's item.
+        item: String,
+        /// Whether the tool makes one write, so that nothing has happened if the service refuses it.
+        is_single: bool,
+    },
 }
 
 impl Claim {
@@ -62,12 +75,8 @@ impl Claim {
         for source in flow.upstream(write) {
             let item = format!("{}.all()[{position}]", reference(source));
             canvas.rewrite(|node| node == write, |text| with_item(text, source, &item));
-            if self
-                .ids
-                .all
-                .iter()
-                .any(|id| id.is_per_item && flow.from(&id.source).contains(source))
-            {
+            let is_row = |id: &EventId| id.is_per_item && flow.from(&id.source).contains(source);
+            if self.ids().is_some_and(|ids| ids.all.iter().any(is_row)) {
                 canvas.rewrite(is_reader, |text| {
                     with_item(text, source, &format!("{}.item", reference(source)))
                 });
@@ -75,16 +84,26 @@ impl Claim {
         }
 
         let (x, y) = canvas.position(write);
-        canvas.make_room((x, y), 3, &next);
+        let item = match &self.jobs {
+            Jobs::Events(_) => {
+                canvas.make_room((x, y), 3, &next);
+                "$json"
+            }
+            Jobs::ToolCalls { item, .. } => item,
+        };
         // Only in this order does n8n finish the upper branch, which has the write, before it begins the lower one.
         let can_wait = (canvas.json["settings"]["executionOrder"] == "v1").then(|| ("canWait", "true".to_owned()));
         canvas.add(
-            call(&claim, &[self.claim_fields(), can_wait.into_iter().collect()].concat()),
+            call(
+                &claim,
+                &[self.claim_fields(&own), can_wait.into_iter().collect()].concat(),
+                item,
+            ),
             (x, y),
         );
         canvas.add(router(&route), (x + STEP, y));
         canvas.add(
-            call(&record, &self.record_fields(&own, &claim, &route, on_error)),
+            call(&record, &self.record_fields(&own, &claim, &route, on_error), "$json"),
             (x + 3 * STEP, y),
         );
         canvas.edit(write, |node| {
@@ -103,20 +122,38 @@ impl Claim {
             canvas.connect(write, 1, &record, 0);
         }
         // A row in review must not hold up the rows behind it.
-        if let Some(batches) = innermost_loop(&flow, write).filter(|_| self.ids.are_per_item()) {
+        if let Some(batches) = innermost_loop(&flow, write).filter(|_| self.ids().is_some_and(EventIds::are_per_item)) {
             canvas.connect(&route, 2, batches, 0);
         }
     }
 
-    fn claim_fields(&self) -> Vec<(&'static str, String)> {
-        let mut fields = vec![
-            ("step", literal("claim")),
-            ("write", literal(&self.job)),
-            ("id", self.ids.expression()),
-        ];
-        // One event may pass the node several times, as in a loop. A row has its own id, whichever round it comes in.
-        fields.extend((!self.ids.are_per_item()).then(|| ("round", "$runIndex".to_owned())));
-        fields.extend(self.ids.scope().map(|scope| ("from", scope)));
+    fn ids(&self) -> Option<&EventIds> {
+        match &self.jobs {
+            Jobs::Events(ids) => Some(ids),
+            Jobs::ToolCalls { .. } => None,
+        }
+    }
+
+    fn claim_fields(&self, write: &Value) -> Vec<(&'static str, String)> {
+        let mut fields = vec![("step", literal("claim")), ("write", literal(&self.job))];
+        if let Some(ids) = self.ids() {
+            fields.push(("id", ids.expression()));
+            // One event may pass the node several times, as in a loop. A row has its own id, whichever round it comes in.
+            fields.extend((!ids.are_per_item()).then(|| ("round", "$runIndex".to_owned())));
+            fields.extend(ids.scope().map(|scope| ("from", scope)));
+        } else {
+            // The job of a node that stops at its error stays pending.
+            let states = if must_stop(write) {
+                "['review', 'pending']"
+            } else {
+                "['review']"
+            };
+            fields.extend([
+                ("id", "'call ' + $execution.id".to_owned()),
+                ("from", format!("$json.{FIELD}.from")),
+                ("heldBy", states.to_owned()),
+            ]);
+        }
         fields.push(("run", "$runIndex".to_owned()));
         fields
     }
@@ -158,6 +195,9 @@ impl Claim {
             ("from", or_null(&format!("{}.item.pairedItem.item", reference(route)))),
         ];
         fields.extend(self.has_resend.then_some(("isResent", is_resent)));
+        // The model must be able to correct its arguments.
+        let is_single = matches!(self.jobs, Jobs::ToolCalls { is_single: true, .. });
+        fields.extend(is_single.then(|| ("isRefused", is_refusal("$json.error"))));
         fields
     }
 }
@@ -197,28 +237,38 @@ pub(super) fn innermost_loop<'f>(flow: &'f Flow, write: &str) -> Option<&'f str>
 }
 
 /// Returns a node that calls the claim logic of its own workflow.
-fn call(name: &str, fields: &[(&str, String)]) -> Value {
+fn call(name: &str, fields: &[(&str, String)], item: &str) -> Value {
+    let more = [("execution", "$execution.id".to_owned()), ("item", item.to_owned())];
+    let parameters = json!({
+        "workflowId": own_workflow(), "workflowInputs": inputs(&[fields, &more].concat()), "options": {},
+    });
+    node(name, "executeWorkflow", 1.2, &parameters)
+}
+
+/// Returns the parameter by which a node names its own workflow.
+pub(super) fn own_workflow() -> Value {
+    json!({"__rl": true, "mode": "id", "value": "={{ $workflow.id }}"})
+}
+
+/// Returns an expression for an object with these fields, each given as JavaScript.
+pub(super) fn object(fields: &[(&str, String)]) -> String {
     let fields: Vec<_> = fields
         .iter()
-        .map(|(name, value)| format!("  {name}: {value},\n"))
+        .map(|(name, value)| format!("  {name}: {value}"))
         .collect();
-    let value = format!(
-        "={{{{ {{\n{}  execution: $execution.id,\n  item: $json\n}} }}}}",
-        fields.concat()
-    );
+    format!("={{{{ {{\n{}\n}} }}}}", fields.join(",\n"))
+}
+
+/// Returns the parameter by which a node gives these fields to the claim logic.
+pub(super) fn inputs(fields: &[(&str, String)]) -> Value {
     let schema = json!({
         "id": FIELD, "displayName": FIELD, "required": false, "defaultMatch": false, "display": true, "canBeUsedToMatch": true,
         "type": "object", "removed": false,
     });
-    let parameters = json!({
-        "workflowId": {"__rl": true, "mode": "id", "value": "={{ $workflow.id }}"},
-        "workflowInputs": {
-            "mappingMode": "defineBelow", "value": {FIELD: value}, "matchingColumns": [], "schema": [schema],
-            "attemptToConvertTypes": false, "convertFieldsToString": false,
-        },
-        "options": {},
-    });
-    node(name, "executeWorkflow", 1.2, &parameters)
+    json!({
+        "mappingMode": "defineBelow", "value": {FIELD: object(fields)}, "matchingColumns": [], "schema": [schema],
+        "attemptToConvertTypes": false, "convertFieldsToString": false,
+    })
 }
 
 /// Returns the conditions of an If, a Filter or a Switch's rule that a text equals another.
@@ -234,8 +284,16 @@ pub(super) fn equals(expression: &str, text: &str) -> Value {
 }
 
 fn router(name: &str) -> Value {
-    let state = format!("$json.{FIELD}?.state ?? 'new'");
-    let rules = ["new", "done", "unfinished"]
-        .map(|key| json!({"conditions": equals(&state, key), "renameOutput": true, "outputKey": key}));
+    switch(
+        name,
+        &format!("$json.{FIELD}?.state ?? 'new'"),
+        &["new", "done", "unfinished"],
+    )
+}
+
+/// Returns a Switch with an output for each of the texts that an expression may give.
+pub(super) fn switch(name: &str, expression: &str, texts: &[&str]) -> Value {
+    let rule = |text: &&str| json!({"conditions": equals(expression, text), "renameOutput": true, "outputKey": text});
+    let rules: Vec<_> = texts.iter().map(rule).collect();
     node(name, "switch", 3.2, &json!({"rules": {"values": rules}, "options": {}}))
 }

@@ -7,9 +7,9 @@ use super::claim::equals;
 use super::expressions::reference;
 use super::tables::{FIND, KEPT_DAYS, Store};
 use crate::n8n::claims::{AGE_LIMIT_MINUTES, FIELD};
-use crate::n8n::flow::{name, short_kind};
+use crate::n8n::flow::{Flow, list, name, short_kind};
 
-const ROW: i64 = 192;
+pub(super) const ROW: i64 = 192;
 const SWEEP_MINUTES: u32 = 15;
 /// The height of the note's text above the nodes.
 const TEXT_HEIGHT: i64 = 192;
@@ -28,7 +28,10 @@ pub(super) fn add(canvas: &mut Canvas, store: &Store, table: &str) {
         "Reply to caller",
     ]
     .map(|name| canvas.free_name(name));
-    let (nodes, find) = (store.nodes(table, &reference(&list)), canvas.free_name(FIND));
+    let (nodes, find) = (
+        store.nodes(table, &reference(&step), &reference(&list)),
+        canvas.free_name(FIND),
+    );
     let own = canvas.free_name(name(&nodes.own));
     let script = |name: &str, function: &str| {
         let text = [
@@ -43,7 +46,7 @@ pub(super) fn add(canvas: &mut Canvas, store: &Store, table: &str) {
         });
         node(name, "code", 2.0, &json!({"jsCode": text}))
     };
-    let is_claim = json!({"conditions": equals(&format!("$json.{FIELD}.step"), "claim"), "options": {}});
+    let is_claim = json!({"conditions": is_claim(), "options": {}});
     canvas.add(node(&step, "if", 2.2, &is_claim), at(1, 1));
     canvas.connect(&calls, output, &step, 0);
 
@@ -90,6 +93,33 @@ pub(super) fn add(canvas: &mut Canvas, store: &Store, table: &str) {
     );
 }
 
+fn is_claim() -> Value {
+    equals(&format!("$json.{FIELD}.step"), "claim")
+}
+
+/// Lets the claim logic look for earlier calls of a tool. Returns the node and output that give it its calls.
+pub(super) fn prepare_for_tools(canvas: &mut Canvas) -> Option<(String, usize)> {
+    let flow = Flow::new("", &canvas.json);
+    let left = |conditions: &Value| conditions["conditions"][0]["leftValue"].clone();
+    let is_step = |node: &&Value| left(&node["parameters"]["conditions"]) == left(&is_claim());
+    let step = name(flow.nodes.iter().find(is_step)?);
+    let next = |node: &str| flow.node(flow.outputs(node).first()?.first()?);
+    let create = next(step)?;
+    let list = next(name(create))?;
+    if short_kind(list) == "code" {
+        let (store, table) = Store::of(create);
+        let mut earlier = store.nodes(&table, &reference(step), "").earlier_calls;
+        let (own, (x, y)) = (canvas.free_name(name(&earlier)), canvas.position(name(list)));
+        earlier["name"] = json!(own);
+        canvas.add(earlier, (x - STEP / 2, y + ROW));
+        canvas.redirect(name(list), &own, |_, _| true);
+        canvas.connect(&own, 0, name(list), 0);
+    }
+    let source = *flow.before(step).first()?;
+    let output = flow.outputs(source).iter().position(|nodes| nodes.contains(&step))?;
+    Some((source.to_owned(), output))
+}
+
 /// Returns the body of a function of `scripts.js`, without its types.
 fn body_of(function: &str) -> String {
     let lines = include_str!("scripts.js")
@@ -119,10 +149,7 @@ fn add_row(canvas: &mut Canvas, nodes: impl IntoIterator<Item = Value>, (x, y): 
 /// Returns the node and output that give the calls. A workflow has only one trigger for callers, so that of the owner is shared.
 fn entry(canvas: &mut Canvas, place: Point) -> (String, usize) {
     let input = json!({"name": FIELD, "type": "object"});
-    let own = canvas
-        .nodes()
-        .find(|node| short_kind(node) == "executeWorkflowTrigger" && node["disabled"] != true);
-    let Some(own) = own.map(|node| name(node).to_owned()) else {
+    let Some(own) = trigger_for_callers(canvas) else {
         let trigger = canvas.free_name("Claims");
         canvas.add(
             node(
@@ -135,22 +162,7 @@ fn entry(canvas: &mut Canvas, place: Point) -> (String, usize) {
         );
         return (trigger, 0);
     };
-    canvas.edit(&own, |node| {
-        let has_inputs = node["typeVersion"].as_f64() >= Some(1.1);
-        let parameters = &mut node["parameters"];
-        match parameters["inputSource"].as_str() {
-            Some("jsonExample") => {
-                let mut example =
-                    serde_json::from_str(parameters["jsonExample"].as_str().unwrap_or_default()).unwrap_or_default();
-                *field(&mut example, FIELD) = json!({});
-                parameters["jsonExample"] = json!(format!("{example:#}"));
-            }
-            Some("workflowInputs") | None if has_inputs => {
-                elements(field(field(parameters, "workflowInputs"), "values")).push(input)
-            }
-            _ => {}
-        }
-    });
+    declare(canvas, FIELD, "object");
     let (fork, (x, y)) = (canvas.free_name("Own call or claim?"), canvas.position(&own));
     canvas.make_room((x, y), 1, &[]);
     // The owner's items take the first output, because n8n pairs only those exactly.
@@ -159,6 +171,35 @@ fn entry(canvas: &mut Canvas, place: Point) -> (String, usize) {
     canvas.hand_over(&own, &fork);
     canvas.connect(&own, 0, &fork, 0);
     (fork, 1)
+}
+
+fn trigger_for_callers(canvas: &Canvas) -> Option<String> {
+    let is_it = |node: &&Value| short_kind(node) == "executeWorkflowTrigger" && node["disabled"] != true;
+    canvas.nodes().find(is_it).map(|node| name(node).to_owned())
+}
+
+/// Lets a field of the callers' items pass the trigger, which drops those that it does not declare.
+pub(super) fn declare(canvas: &mut Canvas, input: &str, kind: &str) {
+    canvas.edit(&trigger_for_callers(canvas).unwrap_or_default(), |node| {
+        let has_inputs = node["typeVersion"].as_f64() >= Some(1.1);
+        let parameters = &mut node["parameters"];
+        let is_declared = list(&parameters["workflowInputs"]["values"]).any(|own| own["name"] == input);
+        match parameters["inputSource"].as_str() {
+            Some("jsonExample") => {
+                let mut example: Value =
+                    serde_json::from_str(parameters["jsonExample"].as_str().unwrap_or_default()).unwrap_or_default();
+                if example.get(input).is_none() {
+                    *field(&mut example, input) = if kind == "object" { json!({}) } else { Value::Null };
+                    parameters["jsonExample"] = json!(format!("{example:#}"));
+                }
+            }
+            Some("workflowInputs") | None if has_inputs && !is_declared => {
+                elements(field(field(parameters, "workflowInputs"), "values"))
+                    .push(json!({"name": input, "type": kind}));
+            }
+            _ => {}
+        }
+    });
 }
 
 fn note(store: &Store, table: &str) -> String {

@@ -5,10 +5,10 @@
 /** @typedef {{ all: (output?: number) => Item[] }} Node */
 /** @typedef {(name: string) => Node} Nodes */
 
-/** @type {($: Nodes) => Item[]} */
-export function listJobs($) {
+/** @type {($: Nodes, $input: Node) => Item[]} */
+export function listJobs($, $input) {
   // A job is all that one node writes for one event. `items` are the positions of its items.
-  /** @type {Map<string, { job: string, holder: string, items: number[] }>} */
+  /** @type {Map<string, { job: string, holder: string, items: number[], isHeld: boolean }>} */
   const jobs = new Map();
   $('{calls}').all(0).forEach(({ json: { ackdrop: call } }, index) => {
     // A trigger for which no id was chosen runs without a claim.
@@ -17,8 +17,11 @@ export function listJobs($) {
     if (id === '' || /\bundefined\b/.test(id)) {
       throw new Error(`This event has no id, so "${call.write}" was not run`);
     }
-    const job = `${call.write}: ${id}` + (call.from ? ` of ${call.from}` : '') + (call.round ? ` (round ${call.round + 1})` : '');
-    const known = jobs.get(job) ?? { job, holder: `${call.execution}/${call.write}/${call.run}`, items: [] };
+    // A tool waits for a person once one of its calls may have taken effect.
+    const isHeld = $input.all().some(({ json }) => call.heldBy?.includes(json.state));
+    const job = `${call.write}${isHeld ? ' (not run)' : ''}: ${id}` + (call.from ? ` of ${call.from}` : '')
+      + (call.round ? ` (round ${call.round + 1})` : '');
+    const known = jobs.get(job) ?? { job, holder: `${call.execution}/${call.write}/${call.run}`, items: [], isHeld };
     known.items.push(index);
     jobs.set(job, known);
   });
@@ -48,7 +51,7 @@ export function decideOutcome($, $input) {
       const hasResult = sent.includes(index) && (isClean || (own.length > 0 && !own.some(call => call.failed)));
       return hasResult ? own.filter(call => !call.isResent).map(call => call.item) : known[position] ?? null;
     });
-    const state = results.every(Boolean) ? 'done' : 'review';
+    const state = results.every(Boolean) || calls.every(call => call.failed && call.isRefused) ? 'done' : 'review';
     return [{ json: { job: row.job, holder: row.holder, state, results: JSON.stringify(results) }, pairedItem }];
   });
 }
@@ -72,6 +75,7 @@ export function reply($, $input) {
       const jobs = rows.filter(row => row.state === 'review').map(row => row.job).join(', ');
       const error = failed.item.error?.message ?? failed.item.error ?? 'see its output';
       // n8n would cut the message at a colon.
+      if (failed.isRefused) throw new Error(`${error}`.replaceAll(':', ''));
       throw new Error(`"${write}" failed (${error}), and may have taken effect. In review - ${jobs}`.replaceAll(':', ''));
     }
     /** @type {(stored: Json) => Json[]} */
@@ -94,6 +98,10 @@ export function reply($, $input) {
   const replies = calls.map((call, index) => ({ ...unchanged(call, index), index }));
   const awaited = new Map();
   const jobs = $('{list}').all().map(({ json }) => json);
+  // Its job stays pending, so that a person learns of it.
+  if (jobs.some(job => job.isHeld)) {
+    throw new Error('Not run, because an earlier call of this tool may have taken effect. Do not repeat it. A person will review both');
+  }
   const found = jobs.length ? $('{find}').all().map(({ json }) => json) : [];
   for (const { job, holder, items } of jobs) {
     const claims = rows.filter(row => row.job === job);

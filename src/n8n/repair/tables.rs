@@ -4,7 +4,8 @@ use serde_json::{Map, Value, json};
 
 use super::canvas::node;
 use super::claim::equals;
-use crate::n8n::claims::{AGE_LIMIT, AGE_LIMIT_IN_SQL, FIELD};
+use crate::n8n::claims::{AGE_LIMIT, AGE_LIMIT_IN_SQL, FIELD, TABLE_PREFIX};
+use crate::n8n::flow::short_kind;
 
 /// For how many days a finished job is remembered after its event last came.
 pub(super) const KEPT_DAYS: u32 = 30;
@@ -35,6 +36,8 @@ pub(super) struct TableNodes {
     /// Gives the rows that the caller holds.
     pub(super) own: Value,
     pub(super) save: Value,
+    /// Gives the unfinished jobs of the caller's tool in its execution.
+    pub(super) earlier_calls: Value,
     /// They end with the rows that a person has not been told about.
     pub(super) sweep: Vec<Value>,
 }
@@ -43,6 +46,7 @@ pub(super) struct TableNodes {
 pub(super) const FIND: &str = "Find claim";
 const TAKE: &str = "Take claim";
 const OWN: &str = "Find own claims";
+const EARLIER: &str = "Find earlier calls";
 const SAVE: &str = "Save outcome";
 const CREATE: &str = "Create claims table";
 const PRUNE: &str = "Prune old claims";
@@ -54,23 +58,41 @@ fn with(mut node: Value, settings: &[&str]) -> Value {
 }
 
 impl Store {
-    /// `jobs` is the expression for the node that lists the jobs.
-    pub(super) fn nodes(&self, table: &str, jobs: &str) -> TableNodes {
+    /// Returns the store and the table that a node uses.
+    pub(super) fn of(node: &Value) -> (Self, String) {
+        let parameters = node["parameters"].to_string();
+        let rest = parameters.split_once(TABLE_PREFIX).unwrap_or_default().1;
+        let tag: String = rest
+            .chars()
+            .take_while(|c| c.is_ascii_alphanumeric() || *c == '_')
+            .collect();
+        let store = match short_kind(node) {
+            "postgres" => Self::Postgres(node["credentials"]["postgres"].clone()),
+            _ => Self::DataTable,
+        };
+        (store, format!("{TABLE_PREFIX}{tag}"))
+    }
+
+    /// `calls` and `jobs` are the expressions for the nodes that give the calls and list their jobs.
+    pub(super) fn nodes(&self, table: &str, calls: &str, jobs: &str) -> TableNodes {
         let holder = format!("[$json.{FIELD}.execution, $json.{FIELD}.write, $json.{FIELD}.run].join('/')");
+        let call = format!("{calls}.first(0).json.{FIELD}");
+        let tool = format!("{call}.heldBy ? '% of ' + {call}.from : 'no tool'");
         let mut nodes = match self {
-            Self::DataTable => data_table(table, jobs, &holder),
-            Self::Postgres(credential) => postgres(table, jobs, &holder, credential),
+            Self::DataTable => data_table(table, jobs, &holder, &tool),
+            Self::Postgres(credential) => postgres(table, jobs, &holder, &tool, credential),
         };
         // Of several first executions at once, only one creates the table.
         nodes.create = with(nodes.create, &["executeOnce", "retryOnFail", "alwaysOutputData"]);
         nodes.own = with(nodes.own, &["executeOnce"]);
+        nodes.earlier_calls = with(nodes.earlier_calls, &["executeOnce", "alwaysOutputData"]);
         nodes
     }
 }
 
 /// A Data Table has no unique column. So each execution adds a row if it sees none, all compete for the first one, and the winner checks
 /// that nobody has taken a row that it could not see yet.
-fn data_table(table: &str, jobs: &str, holder: &str) -> TableNodes {
+fn data_table(table: &str, jobs: &str, holder: &str, tool: &str) -> TableNodes {
     let expression = |text: &str| json!(format!("={{{{ {text} }}}}"));
     let rows = |name: &str, operation: &str, conditions: Value, values: Value| {
         let mut parameters = json!({
@@ -145,6 +167,12 @@ fn data_table(table: &str, jobs: &str, holder: &str) -> TableNodes {
             json!({"returnAll": true}),
         ),
         save: rows(SAVE, "update", json!([same("job"), same("holder")]), outcome),
+        earlier_calls: rows(
+            EARLIER,
+            "get",
+            json!([is("job", "like", expression(tool)), is("state", "neq", json!("done"))]),
+            json!({"returnAll": true}),
+        ),
         sweep: vec![
             with(
                 rows(PRUNE, "deleteRows", json!(old), Value::Null),
@@ -173,7 +201,7 @@ fn mapping(values: &Map<String, Value>) -> Value {
     json!({"mappingMode": "defineBelow", "value": values, "matchingColumns": [], "schema": COLUMNS.iter().map(column).collect::<Value>()})
 }
 
-fn postgres(table: &str, jobs: &str, holder: &str, credential: &Value) -> TableNodes {
+fn postgres(table: &str, jobs: &str, holder: &str, tool: &str, credential: &Value) -> TableNodes {
     let query = |name: &str, query: String, values: &str| {
         let mut options = json!({"queryBatching": "independently"});
         if !values.is_empty() {
@@ -219,6 +247,11 @@ fn postgres(table: &str, jobs: &str, holder: &str, credential: &Value) -> TableN
         ],
         own: query(OWN, format!("SELECT * FROM {table} WHERE holder = $1"), holder),
         save: query(SAVE, save, "$json.job, $json.holder, $json.state, $json.results"),
+        earlier_calls: query(
+            EARLIER,
+            format!("SELECT state FROM {table} WHERE job LIKE $1 AND state <> 'done'"),
+            tool,
+        ),
         sweep: vec![
             with(query(PRUNE, prune, ""), &["alwaysOutputData"]),
             with(query(MOVE, stuck, ""), &["executeOnce"]),
