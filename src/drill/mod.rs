@@ -11,7 +11,7 @@
 //!   `findings`, `set` (several drills) and `report`.
 //! - One run: `process`, `trigger`, `worker`, `recorder` (follows the server), `rules`, `rejections`, `session`, `injector` (which call gets the
 //!   fault), `faulting` (applies it) and `executor`.
-//! - All runs: `preparation` (the baseline) and `scheduler`.
+//! - All runs: `preparation` (the baseline), `omissions` (what need not run) and `scheduler`.
 //! - For `ackdrop fix`: `repeats` (what to repair) and `proof`.
 //! - `deprecated` has the Rust items of earlier releases.
 
@@ -33,6 +33,7 @@ mod injector;
 mod names;
 mod neighbours;
 mod network;
+mod omissions;
 mod options;
 mod outcome;
 mod plan;

@@ -1,6 +1,5 @@
 //! The result of a drill. Every output renders this, and so shows the same verdict.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +13,7 @@ use super::names::{CallName, shortened};
 use super::network::DirectConnections;
 use super::options::DrillOptions;
 use super::run::{Run, TryReason};
-use super::scenario::{Injection, Point, Redelivery, ScenarioName};
+use super::scenario::ScenarioName;
 use super::trigger::Trigger;
 use super::verdict::{Judgement, Verdict, judge};
 use crate::n8n::{Change, Insight};
@@ -265,66 +264,12 @@ impl DrillOutcome {
         self.pending.extend(done.map(|result| result.name));
     }
 
-    /// Leaves out a scenario that would not change a repair: a slow one for a call that needs a repair anyway, and all but the lost
-    /// response for a node that another branch has drilled. Returns whether it did.
-    pub(super) fn skip_for_repair(&mut self, name: ScenarioName, drilled: &BTreeSet<String>) -> bool {
-        let (Some(call), scenario) = (name.call, name.scenario) else {
-            return false;
-        };
-        let judgements = self.results.iter().map(|result| &result.judgement);
-        let mut repeats = judgements.flat_map(|judgement| judgement.duplicates.iter().chain(&judgement.behind_guard));
-        let nodes = &self.names[call].nodes;
-        let is_lost_response = (scenario.point, scenario.fault) == (Point::AfterCommit, Injection::Drop);
-        let why = if (scenario.waits() || scenario.fault == Injection::Kill) && repeats.any(|one| one.call == name.call)
-        {
-            "that call is repeated without it, too"
-        } else if !is_lost_response && !nodes.is_empty() && nodes.iter().all(|node| drilled.contains(&node.name)) {
-            "tried in another branch"
-        } else {
-            return false;
-        };
-        self.omitted.push((name.to_string(), why.to_owned()));
-        self.pending.retain(|pending| *pending != name);
-        true
-    }
-
     /// Iterates over the nodes that make its calls.
     pub(crate) fn nodes(&self) -> impl Iterator<Item = String> {
         self.names
             .iter()
             .flat_map(|call| &call.nodes)
             .map(|node| node.name.clone())
-    }
-
-    /// Drops a late commit if its client is known to outwait the hold limit, and a further kill of n8n at a call that is known to repeat.
-    /// Returns whether it did.
-    pub(super) fn skip_if_pointless(&mut self, name: ScenarioName) -> bool {
-        let has_waited = |result: &ScenarioResult| {
-            let is_plain = result.name.scenario.redelivery == Redelivery::AfterError;
-            result.name.call == name.call && is_plain && result.run.client_waited
-        };
-        let is_kill = |name: ScenarioName| name.scenario.fault == Injection::Kill && self.insight.is_some();
-        let repeats = |result: &ScenarioResult| {
-            result
-                .judgement
-                .duplicates
-                .iter()
-                .any(|duplicate| duplicate.call == name.call)
-        };
-        let is_known = is_kill(name)
-            && self.is_whole
-            && self.results.iter().any(|result| is_kill(result.name))
-            && self.results.iter().any(repeats);
-        if is_known {
-            self.omitted.push((
-                name.to_string(),
-                "that call is repeated without a crash, too".to_owned(),
-            ));
-        }
-        let is_pointless =
-            is_known || (name.scenario.fault == Injection::CommitLate && self.results.iter().any(has_waited));
-        self.pending.retain(|pending| !is_pointless || *pending != name);
-        is_pointless
     }
 
     pub(super) fn result(&self, name: ScenarioName) -> Option<&ScenarioResult> {

@@ -69,11 +69,9 @@ impl Differences {
         let new = two_events(client, &after.workflow, false).await?;
         if let ([(status, one), (_, other)], [(new_status, body), _]) = (&old.responses[..], &new.responses[..])
             && before.workflow.reports_errors()
-            && (status != new_status
-                || !one.common(other).score(body).fits()
-                || one.shape().len() != body.shape().len())
+            && let Some(how) = response_difference((*status, [one, other]), (*new_status, body))
         {
-            self.fault_free.push("The webhook's response differs.".to_owned());
+            self.fault_free.push(format!("The webhook's response differs: {how}."));
         }
         self.two_events.extend(old.missing_in(&new, "one after the other"));
         if before.workflow.can_come_twice() {
@@ -89,6 +87,26 @@ impl Differences {
         }
         Ok(())
     }
+}
+
+/// Says how a response differs from what the original's two have in common.
+fn response_difference(
+    (status, [one, other]): (Option<u16>, [&Signature; 2]),
+    (new_status, body): (Option<u16>, &Signature),
+) -> Option<String> {
+    let shown = |status: Option<u16>| status.map_or_else(|| "none".to_owned(), |status| status.to_string());
+    if status != new_status {
+        return Some(format!(
+            "its status was {}, and is {}",
+            shown(status),
+            shown(new_status)
+        ));
+    }
+    if let Some([field, was, is]) = one.common(other).first_miss(body).map(|texts| texts.map(excerpt)) {
+        return Some(format!("body{field} was \"{was}\", and is \"{is}\""));
+    }
+    let (old, new) = (one.shape().len(), body.shape().len());
+    (old != new).then(|| format!("it had {old} fields, and has {new}"))
 }
 
 /// Says which effects of one baseline the other lacks, and which it has besides.

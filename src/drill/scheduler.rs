@@ -267,8 +267,7 @@ impl Scheduler<'_> {
                 }
                 queue.pop_front();
                 let drilled = session.options.drilled_nodes.as_ref();
-                if drilled.is_some_and(|nodes| outcome.skip_for_repair(name, nodes)) || outcome.skip_if_pointless(name)
-                {
+                if outcome.skip(name, drilled) {
                     continue;
                 }
                 is_exclusive = kills_worker(&name);

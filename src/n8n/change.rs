@@ -125,7 +125,7 @@ impl fmt::Display for Change {
             }
             ChangeKind::Approved => f.write_str("gets a person's response at once"),
             ChangeKind::WithoutProxy => f.write_str("does not use its own proxy, which leads to the real service"),
-            ChangeKind::Remembers => f.write_str("remembers in n8n, and not in its database"),
+            ChangeKind::Remembers => f.write_str("remembers only within one execution"),
         }?;
         f.write_str(guard)
     }

@@ -11,6 +11,7 @@ use super::claims::{is_claim, is_claim_node};
 use super::execution::Execution;
 use super::flow::{continues, name, service, text};
 use super::insight::{Insight, Node, quoted};
+use super::obstacles::root_of;
 use super::store::{is_unexplained, uses_server};
 
 impl Insight {
@@ -94,7 +95,8 @@ impl Insight {
                     .any(|own| own["name"] == *change.node && is_unexplained(own));
             let is_guard = (change.is_guard || matches!(change.kind, ChangeKind::FixedValues(_)))
                 && (self.bundle.runs_again() || is_opaque)
-                && !self.is_passed_by_repeats(*at, &change.node);
+                && !self.is_passed_by_repeats(*at, &change.node)
+                && !self.is_behind_claim(*at, &change.node);
             // No event is chosen for the branch of a sub-workflow that was not given, because its writes are unknown.
             let is_missing = node.is_some_and(super::plan::calls_workflow)
                 && member
@@ -136,20 +138,42 @@ impl Insight {
 
     /// Returns whether a claim stands behind a node, and second runs have come to each write there. Then nothing depends on its guarding.
     fn is_passed_by_repeats(&self, at: usize, node: &str) -> bool {
-        let (member, history) = (&self.bundle.members[at], self.history());
-        let behind = member.flow.from(node);
-        let most_runs = |node: &str| {
-            let count = |all: &Vec<Execution>| all.iter().filter(|one| one.member == at && one.ran(node)).count();
-            history.values().map(count).max().unwrap_or_default()
-        };
-        let is_claim_at = |node: &&str| member.flow.node(node).is_some_and(is_claim);
-        let is_repeated = |write: &str| {
-            let routes = member.flow.before(write).into_iter();
-            let claim = routes.flat_map(|route| member.flow.before(route)).find(is_claim_at);
-            most_runs(claim.unwrap_or(write)) != 1
-        };
+        let member = &self.bundle.members[at];
+        // An agent's memory or store can stop only what its agent could.
+        let behind = member.flow.from(root_of(&member.flow, node).unwrap_or(node));
+        let is_repeated = |write: &str| self.most_runs(at, self.claim_of(at, write).unwrap_or(write)) != 1;
+        let is_claim_at = |node: &str| member.flow.node(node).is_some_and(is_claim);
         let mut writes = member.writes.iter().filter(|write| behind.contains(write.as_str()));
-        behind.iter().any(|node| is_claim_at(node) && most_runs(node) > 1) && writes.all(|write| is_repeated(write))
+        behind
+            .iter()
+            .any(|node| is_claim_at(node) && self.most_runs(at, node) > 1)
+            && writes.all(|write| is_repeated(write))
+    }
+
+    /// Returns whether second runs have been stopped by the claim of a node itself, or of the node that calls it.
+    fn is_behind_claim(&self, at: usize, node: &str) -> bool {
+        let history = self.history();
+        let runs = history.values().flatten().filter(|execution| execution.member == at);
+        let first = runs
+            .flat_map(|execution| &execution.runs)
+            .filter(|run| run.node == node)
+            .min_by_key(|run| run.from);
+        let time = first.map(|run| run.from + (run.to - run.from) / 2);
+        drop(history);
+        let claim = time.and_then(|time| self.claim_of(0, &self.site_at(time)?.node));
+        claim.is_some_and(|claim| self.most_runs(0, claim) > 1)
+    }
+
+    fn claim_of(&self, at: usize, write: &str) -> Option<&str> {
+        let flow = &self.bundle.members[at].flow;
+        let mut before = flow.before(write).into_iter().flat_map(|route| flow.before(route));
+        before.find(|node| flow.node(node).is_some_and(is_claim))
+    }
+
+    /// Returns the most executions of one run in which a node ran.
+    fn most_runs(&self, at: usize, node: &str) -> usize {
+        let count = |all: &Vec<Execution>| all.iter().filter(|one| one.member == at && one.ran(node)).count();
+        self.history().values().map(count).max().unwrap_or_default()
     }
 
     /// Returns the doubt about a schedule that takes its work from a service without a mock, and writes there too.

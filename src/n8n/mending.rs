@@ -109,10 +109,13 @@ pub(super) fn before_a_run(flow: &mut Flow, types: &NodeTypes, version: &str) ->
                 change(ChangeKind::MockedModel("it runs on its owner's machine".to_owned()));
                 flow.replace(&name, model, version, json!({}), 0);
             }
-            "memoryPostgresChat" | "memoryRedisChat" | "memoryMongoDbChat" => {
+            // A memory that outlasts a run would put that run's messages in the model calls of the next.
+            "memoryPostgresChat" | "memoryRedisChat" | "memoryMongoDbChat" | "memoryBufferWindow"
+                if is_shared_memory(node) =>
+            {
                 node["type"] = json!("@n8n/n8n-nodes-langchain.memoryBufferWindow");
                 node["typeVersion"] = json!(1.3);
-                node["parameters"] = json!({"sessionIdType": "customKey", "sessionKey": "1"});
+                node["parameters"] = json!({"sessionIdType": "customKey", "sessionKey": "={{ $execution.id }}"});
                 change(ChangeKind::Remembers);
             }
             _ => {
@@ -129,6 +132,13 @@ pub(super) fn before_a_run(flow: &mut Flow, types: &NodeTypes, version: &str) ->
         flow.start_by_hand(&first);
     }
     changes
+}
+
+/// Returns whether a memory needs a database, or has one session for all events.
+fn is_shared_memory(node: &Value) -> bool {
+    let key = node["parameters"]["sessionKey"].as_str();
+    let is_used = node["parameters"]["sessionIdType"] == "customKey" || node["typeVersion"].as_f64() < Some(1.1);
+    short_kind(node) != "memoryBufferWindow" || (is_used && key.is_none_or(|key| !key.contains('$')))
 }
 
 /// Fills the parameters that a published file lacks, and returns their names.
@@ -341,7 +351,7 @@ pub(super) mod tests {
 
     use super::super::flow::Flow;
     use super::super::node_type::{Catalog, NodeTypes};
-    use super::{before_a_run, call_tools};
+    use super::{before_a_run, call_tools, is_shared_memory};
 
     /// Makes a workflow of `name: kind` and of ways such as `a>b`, all from the first outputs or, with `!`, from the second.
     pub(in crate::n8n) fn flow(nodes: &[(&str, &str, Value)], ways: &str) -> (Flow, NodeTypes) {
@@ -420,6 +430,21 @@ pub(super) mod tests {
         );
         assert_eq!(flow.before("Ask"), ["Started by hand"]);
         assert_eq!(flow.node("Later").unwrap()["type"], "n8n-nodes-base.noOp");
+    }
+
+    #[test]
+    fn a_memory_for_all_events_is_told_from_one_for_each_chat() {
+        let memory = |kind: &str, parameters| json!({"type": kind, "typeVersion": 1.3, "parameters": parameters});
+        let with_key = |key: &str| {
+            memory(
+                "memoryBufferWindow",
+                json!({"sessionIdType": "customKey", "sessionKey": key}),
+            )
+        };
+        assert!(is_shared_memory(&with_key("main")) && is_shared_memory(&with_key("={{ 1 }}")));
+        assert!(is_shared_memory(&memory("memoryPostgresChat", json!({}))));
+        assert!(!is_shared_memory(&with_key("={{ $json.chat }}")));
+        assert!(!is_shared_memory(&memory("memoryBufferWindow", json!({}))));
     }
 
     #[test]

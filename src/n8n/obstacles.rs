@@ -234,7 +234,7 @@ impl Member {
 }
 
 /// Returns the agent, chain or store for which a model, a tool or a loader works.
-fn root_of<'f>(flow: &'f Flow, helper: &str) -> Option<&'f str> {
+pub(super) fn root_of<'f>(flow: &'f Flow, helper: &str) -> Option<&'f str> {
     let above = |helper: &str| flow.names().find(|root| flow.helpers(root).contains(&helper));
     std::iter::successors(above(helper), |node| above(node))
         .take(flow.nodes.len())
