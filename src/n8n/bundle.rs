@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use super::change::{Change, ChangeKind};
-use super::claims::{is_claim_node, is_claims_sweeper, is_tool_caller};
+use super::claims::{is_added_by_fix, is_claim_node, is_claims_sweeper};
 use super::event::item;
 use super::flow::{Flow, list, name, short_kind, text};
 use super::mending::Pins;
@@ -116,11 +116,7 @@ impl Bundle {
     fn pass_on_readings(&mut self) {
         for at in (0..self.members.len()).rev() {
             for (caller, callee) in self.members[at].calls.clone() {
-                if self.members[at]
-                    .flow
-                    .node(&caller)
-                    .is_some_and(|node| is_claim_node(node) || is_tool_caller(node))
-                {
+                if self.members[at].flow.node(&caller).is_some_and(is_added_by_fix) {
                     continue;
                 }
                 let callee = &self.members[callee];

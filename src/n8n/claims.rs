@@ -61,6 +61,11 @@ pub(super) fn uses_claims(node: &Value) -> bool {
     matches!(short_kind(node), "dataTable" | "postgres") && node["parameters"].to_string().contains(TABLE_PREFIX)
 }
 
+/// Returns whether a node keeps claims or calls those that do. What it writes, no node of the owner's reads.
+pub(super) fn is_added_by_fix(node: &Value) -> bool {
+    is_claim_node(node) || is_tool_caller(node) || uses_claims(node)
+}
+
 /// Returns whether a trigger for callers was added for the claim logic, and starts nothing of the owner's.
 pub(super) fn only_keeps_claims(flow: &Flow, trigger: &str) -> bool {
     let inputs = flow

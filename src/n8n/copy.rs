@@ -302,7 +302,7 @@ fn stub(sample: &Value, compared: &Value, files: &Value, control: &Control) -> S
 const sample = JSON.parse({sample}.replaceAll('{{run}}', run)), compared = {compared};
 const isKept = ([name, value]) => typeof value !== 'object' && typeof sample[name] === typeof value && value !== '' && !(name in compared);
 return $input.all().map((input, item) => ({{
-  json: {{...sample, ...Object.fromEntries(Object.entries(input.json).filter(isKept))}}, binary: {{...{files}, ...input.binary}}, pairedItem: {{item}}
+  json: {{...sample, ...Object.fromEntries(Object.entries(input.json ?? {{}}).filter(isKept))}}, binary: {{...{files}, ...input.binary}}, pairedItem: {{item}}
 }}));"
     )
 }

@@ -95,6 +95,7 @@ fn made_up(all: &[Value], name: &str, variables: &Variables, rsa_key: &dyn Fn() 
         "googleApi" => {
             json!({"email": "robot@example.com", "privateKey": rsa_key(), "inpersonate": false, "region": "us-central1"})
         }
+        "s3" => json!({"forcePathStyle": true}),
         "stripeApi" => json!({"secretKey": "sk_test_fake"}),
         "httpHeaderAuth" => json!({"name": "Authorization", "value": "Bearer fake"}),
         "httpQueryAuth" => json!({"name": "key", "value": "fake"}),
@@ -140,7 +141,7 @@ fn fill(data: &mut Value, all: &[Value], name: &str) -> bool {
         data[name] = match property["default"].as_str() {
             Some("") if is_part && !shown.is_empty() => json!(shown),
             Some("") if is_part => json!("fake"),
-            Some("") if ["url", "host", "domain"].iter().any(|word| lower.contains(word)) => {
+            Some("") if lower == "endpoint" || ["url", "host", "domain"].iter().any(|word| lower.contains(word)) => {
                 json!(format!(
                     "https://{}.example.com",
                     lower.replace(|c: char| !c.is_alphanumeric(), "-")
@@ -173,6 +174,7 @@ mod tests {
                 json!("https://www.mydomain.com"),
                 "https://domain.example.com",
             ),
+            ("endpoint", json!(null), "https://endpoint.example.com"),
             ("domain", json!("company"), "company"),
             ("shopSubdomain", json!(null), "fake"),
         ] {

@@ -150,18 +150,25 @@ impl Insight {
             && writes.all(|write| is_repeated(write))
     }
 
-    /// Returns whether second runs have been stopped by the claim of a node itself, or of the node that calls it.
+    /// Returns whether second runs have been stopped by the claim of a node itself, or by those of all nodes that call it.
     fn is_behind_claim(&self, at: usize, node: &str) -> bool {
-        let history = self.history();
-        let runs = history.values().flatten().filter(|execution| execution.member == at);
-        let first = runs
-            .flat_map(|execution| &execution.runs)
-            .filter(|run| run.node == node)
-            .min_by_key(|run| run.from);
-        let time = first.map(|run| run.from + (run.to - run.from) / 2);
-        drop(history);
-        let claim = time.and_then(|time| self.claim_of(0, &self.site_at(time)?.node));
-        claim.is_some_and(|claim| self.most_runs(0, claim) > 1)
+        let times_in = |executions: &Vec<Execution>| {
+            let runs = executions
+                .iter()
+                .filter(|one| one.member == at)
+                .flat_map(|one| &one.runs);
+            let times = runs
+                .filter(|run| run.node == node)
+                .map(|run| run.from + (run.to - run.from) / 2);
+            Some(times.collect::<Vec<_>>()).filter(|times| !times.is_empty())
+        };
+        // In the first run, no other execution runs at the same time.
+        let times = self.history().values().find_map(times_in);
+        let is_stopped = |time: OffsetDateTime| {
+            let claim = self.site_at(time).and_then(|site| self.claim_of(0, &site.node));
+            claim.is_some_and(|claim| self.most_runs(0, claim) > 1)
+        };
+        times.is_some_and(|times| times.into_iter().all(is_stopped))
     }
 
     fn claim_of(&self, at: usize, write: &str) -> Option<&str> {

@@ -213,7 +213,12 @@ impl Insight {
         let places: Vec<_> = match all.iter().find(|node| is_tool(node)) {
             // An agent of the third version pauses while its tool runs.
             Some(tool) => agents.chain(callers).copied().chain(self.agent_of(*tool)).collect(),
-            None => [&write].into_iter().chain(callers).copied().collect(),
+            None => [&write]
+                .into_iter()
+                .chain(callers)
+                .copied()
+                .chain(self.starter_of(write))
+                .collect(),
         };
         let places = places
             .iter()
@@ -247,6 +252,20 @@ impl Insight {
             )
         });
         outer.map(|node| node.name().to_owned())
+    }
+
+    /// Returns the node that starts the sub-workflow of a write and does not wait for it, if only one has done so.
+    fn starter_of(&self, write: Node<'_>) -> Option<Node<'_>> {
+        let member = &self.bundle.members[0];
+        let starts = |node: &&Value| {
+            node["parameters"]["options"]["waitForSubWorkflow"] == false
+                && member.calls.get(name(node)) == Some(&write.member)
+                && self.has_run(0, name(node))
+        };
+        let [json] = member.flow.nodes.iter().filter(starts).collect::<Vec<_>>()[..] else {
+            return None;
+        };
+        Some(Node { member: 0, json })
     }
 
     /// Returns the agent of a tool, if it has only one.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::claims::is_claim_node;
+use super::claims::{is_added_by_fix, is_claim_node};
 use super::flow::{Flow, continues, kind, list, name, service, short_kind, text};
 use super::fork::is_fork;
 use super::lineage::passes;
@@ -258,7 +258,7 @@ impl<'g> Guards<'g> {
             is_opaque || !self.types.knows(node) || access(self.types, node).writes
         };
         let mut writers = list(&self.flow.original["nodes"])
-            .filter(|node| short_kind(node) != "stickyNote" && !is_claim_node(node))
+            .filter(|node| short_kind(node) != "stickyNote" && !is_added_by_fix(node))
             .filter(may_write);
         writers.any(|node| may_share_vendor(own, node))
     }

@@ -21,6 +21,7 @@ from verdicts import CASES, IS_FULL, WORKFLOWS, Verdicts, expect_in
 REPAIRS = pathlib.Path(__file__).parent / "repairs"
 SLOW = ["killed", "lease", "hang", "late-commit", "outage", "rate-limited", "error-answer", "manual-retry"]
 QUICK = [f"--skip={scenario}" for scenario in SLOW]
+WITH_REFUSAL = [skip for skip in QUICK if "rate-limited" not in skip]
 # The repairs that each workflow with a duplicate gets.
 KNOWN = {
     WORKFLOWS / "1-naive.json": {"key", "no-retry", "claim"},
@@ -124,17 +125,36 @@ class Repairs(Verdicts):
         expect_in("the proof", "make 1 instead of 2", str(report["proof"]["different_events"]["against"]))
 
     def no_repair(self):
-        """a tool that its model calls again is left to a person"""
-        done, report, output = self.fix(files.HERE / "files/agent.json", *QUICK)
+        """the tool of an MCP server is left to a person, because each call is an execution of its own"""
+        done, report, output = self.fix(REPAIRS / "mcp-server.json", *QUICK)
         expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "no-repair", False))
         expect_in("what remains", "the model reads the error", str(report["remaining"]))
+        expect_in("the reason", "MCP client", str(report["notes"]))
 
     def agent(self):
-        """an agent gets the claim for its tool, so that only the model's own retry remains"""
-        done, report, output = self.fix(REPAIRS / "agent.json", *QUICK)
-        expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "partial", True))
-        expect("the repairs", [(change["node"], change["repair"]) for change in report["changes"]], [("AI Agent", "claim")])
-        expect("what remains", ["the model reads the error" in finding["why"] for finding in report["remaining"]], [True])
+        """a tool stops after an unknown outcome and not after a refusal, and its agent gets the claim for the event"""
+        event = '{"order": "{run}", "gift": null}'
+        report, output = self.repaired(REPAIRS / "agent.json", "-d", event, *WITH_REFUSAL)
+        expect("the claims", sorted(change["node"] for change in report["changes"]), ["AI Agent", "Announce", "Send mail"])
+        cells = {cell["fault"]: (cell["count"], cell["review"]) for cell in report["after"]["cells"] if cell["call"] == 3}
+        expect("an unsure email, and a refused one", (cells["no-answer"], cells["rate-limited"]), ((1, True), (1, False)))
+        nodes = {node["name"]: node["parameters"] for node in json.loads(output.read_text())["nodes"]}
+        expect("what the model is told", nodes["Send mail"]["description"], "Send a message in Gmail")
+        expect_in("what the tool reads", "$('Record Announce')", str(nodes["Send mail"]))
+        expect("the subject", nodes["Send mail call"]["subject"], "=Order {{ $json.subject }}")
+
+    def workflow_tools(self):
+        """tools of both versions that call a sub-workflow get a claim, also in PostgreSQL"""
+        report, _ = self.repaired(REPAIRS / "workflow-tools.json", "--store", "postgres", *WITH_REFUSAL)
+        expect("the claims", sorted(change["node"] for change in report["changes"]), ["New tool", "Old tool"])
+        refused = [cell["review"] for cell in report["after"]["cells"] if cell["fault"] == "rate-limited"]
+        expect("whether a refusal goes to review, as an earlier write may have happened", refused, [True])
+
+    def no_waiting(self):
+        """a node that starts a sub-workflow and does not wait for it gets the claim, and only the lost work remains"""
+        _, report, _ = self.fix(REPAIRS / "no-waiting.json", "--id", "$json.body.order", *QUICK)
+        expect("the repairs", [(change["node"], change["repair"]) for change in report["changes"]], [("Start job", "claim")])
+        expect("what happens twice", report["after"]["too_often"], [])
 
     def ids(self):
         """an id for one trigger is not used for another"""
@@ -158,7 +178,7 @@ class Repairs(Verdicts):
 
     def resend(self):
         """in a loop, a refused message is sent again, an unsure one is not, and the others are sent in both cases"""
-        report, _ = self.repaired(REPAIRS / "loop-resend.json", *(skip for skip in QUICK if "rate-limited" not in skip))
+        report, _ = self.repaired(REPAIRS / "loop-resend.json", *WITH_REFUSAL)
         cells = {cell["fault"]: cell for cell in report["after"]["cells"] if cell["call"] == 1}
         expect("an unsure message", (cells["no-answer"]["counts"], cells["no-answer"]["review"]), ([1, 1, 1], True))
         expect("a refused one", (cells["rate-limited"]["counts"], cells["rate-limited"]["review"]), ([1, 1, 1], False))
@@ -198,6 +218,8 @@ def main():
         "constant_id",
         "no_repair",
         "agent",
+        "workflow_tools",
+        "no_waiting",
         "digest",
         "resend",
         "replaced_guard",

@@ -11,7 +11,7 @@ use crate::n8n::flow::{Flow, continues, kind, name, service};
 
 /// Whether an item is what a node gives for its error, by n8n's own rule.
 const IS_ERROR: &str =
-    "!!$json.error && Object.keys($json).every(key => ['error', 'message', 'details'].includes(key))";
+    "!!$json?.error && Object.keys($json).every(key => ['error', 'message', 'details'].includes(key))";
 
 /// A write that gets a claim.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ pub(super) enum Jobs {
     ToolCalls {
         /// The JavaScript for the write's item.
         item: String,
-        /// Whether the tool makes one write, so that nothing has happened if the service refuses it.
+        /// Whether the tool makes one request, so that nothing has happened if the service refuses it.
         is_single: bool,
     },
 }
@@ -96,14 +96,18 @@ impl Claim {
         canvas.add(
             call(
                 &claim,
-                &[self.claim_fields(&own), can_wait.into_iter().collect()].concat(),
+                &[self.claim_fields(), can_wait.into_iter().collect()].concat(),
                 item,
             ),
             (x, y),
         );
         canvas.add(router(&route), (x + STEP, y));
         canvas.add(
-            call(&record, &self.record_fields(&own, &claim, &route, on_error), "$json"),
+            call(
+                &record,
+                &self.record_fields(&own, &claim, &route, on_error),
+                "$json ?? {}",
+            ),
             (x + 3 * STEP, y),
         );
         canvas.edit(write, |node| {
@@ -134,7 +138,7 @@ impl Claim {
         }
     }
 
-    fn claim_fields(&self, write: &Value) -> Vec<(&'static str, String)> {
+    fn claim_fields(&self) -> Vec<(&'static str, String)> {
         let mut fields = vec![("step", literal("claim")), ("write", literal(&self.job))];
         if let Some(ids) = self.ids() {
             fields.push(("id", ids.expression()));
@@ -142,16 +146,10 @@ impl Claim {
             fields.extend((!ids.are_per_item()).then(|| ("round", "$runIndex".to_owned())));
             fields.extend(ids.scope().map(|scope| ("from", scope)));
         } else {
-            // The job of a node that stops at its error stays pending.
-            let states = if must_stop(write) {
-                "['review', 'pending']"
-            } else {
-                "['review']"
-            };
             fields.extend([
                 ("id", "'call ' + $execution.id".to_owned()),
                 ("from", format!("$json.{FIELD}.from")),
-                ("heldBy", states.to_owned()),
+                ("isTool", "true".to_owned()),
             ]);
         }
         fields.push(("run", "$runIndex".to_owned()));
@@ -209,7 +207,7 @@ fn or_null(expression: &str) -> String {
 
 /// Returns whether only a stop shows that a node has failed, because it may give its input back after a success, too. A model's node
 /// knows no single items.
-fn must_stop(node: &Value) -> bool {
+pub(super) fn must_stop(node: &Value) -> bool {
     let echoes = [
         "code",
         "redis",

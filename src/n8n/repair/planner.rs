@@ -316,7 +316,12 @@ impl Planner<'_> {
             Ok(moved) => {
                 let text = "calls this workflow, which makes its write after a claim. An unknown outcome goes to review, and stops \
                             the tool for the rest of that execution";
+                if let Some(text) = retries::turn_off(&mut self.canvas, tool) {
+                    self.step(tool, "no-retry", text);
+                }
                 self.step(tool, "claim", text.to_owned());
+                // The claims of earlier writes change what it reads of them.
+                self.canvas.edit(tool, |node| node.clone_from(&moved.caller));
                 self.tools.push(moved);
             }
             Err(why) => {

@@ -18,7 +18,7 @@ export function listJobs($, $input) {
       throw new Error(`This event has no id, so "${call.write}" was not run`);
     }
     // A tool waits for a person once one of its calls may have taken effect.
-    const isHeld = $input.all().some(({ json }) => call.heldBy?.includes(json.state));
+    const isHeld = Boolean(call.isTool) && $input.all().some(({ json }) => json.state === 'review');
     const job = `${call.write}${isHeld ? ' (not run)' : ''}: ${id}` + (call.from ? ` of ${call.from}` : '')
       + (call.round ? ` (round ${call.round + 1})` : '');
     const known = jobs.get(job) ?? { job, holder: `${call.execution}/${call.write}/${call.run}`, items: [], isHeld };

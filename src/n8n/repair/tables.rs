@@ -36,7 +36,7 @@ pub(super) struct TableNodes {
     /// Gives the rows that the caller holds.
     pub(super) own: Value,
     pub(super) save: Value,
-    /// Gives the unfinished jobs of the caller's tool in its execution.
+    /// Gives the jobs that the caller's tool has left in review in its execution.
     pub(super) earlier_calls: Value,
     /// They end with the rows that a person has not been told about.
     pub(super) sweep: Vec<Value>,
@@ -77,7 +77,7 @@ impl Store {
     pub(super) fn nodes(&self, table: &str, calls: &str, jobs: &str) -> TableNodes {
         let holder = format!("[$json.{FIELD}.execution, $json.{FIELD}.write, $json.{FIELD}.run].join('/')");
         let call = format!("{calls}.first(0).json.{FIELD}");
-        let tool = format!("{call}.heldBy ? '% of ' + {call}.from : 'no tool'");
+        let tool = format!("{call}.isTool ? {call}.write + ': call % of ' + {call}.from : 'no tool'");
         let mut nodes = match self {
             Self::DataTable => data_table(table, jobs, &holder, &tool),
             Self::Postgres(credential) => postgres(table, jobs, &holder, &tool, credential),
@@ -170,7 +170,7 @@ fn data_table(table: &str, jobs: &str, holder: &str, tool: &str) -> TableNodes {
         earlier_calls: rows(
             EARLIER,
             "get",
-            json!([is("job", "like", expression(tool)), is("state", "neq", json!("done"))]),
+            json!([is("job", "like", expression(tool)), is("state", "eq", json!("review"))]),
             json!({"returnAll": true}),
         ),
         sweep: vec![
@@ -249,7 +249,7 @@ fn postgres(table: &str, jobs: &str, holder: &str, tool: &str, credential: &Valu
         save: query(SAVE, save, "$json.job, $json.holder, $json.state, $json.results"),
         earlier_calls: query(
             EARLIER,
-            format!("SELECT state FROM {table} WHERE job LIKE $1 AND state <> 'done'"),
+            format!("SELECT state FROM {table} WHERE job LIKE $1 AND state = 'review'"),
             tool,
         ),
         sweep: vec![

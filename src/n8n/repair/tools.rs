@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use super::canvas::{Canvas, STEP, elements, field, node};
-use super::claim::{Claim, Jobs, inputs, object, own_workflow, switch};
+use super::claim::{Claim, Jobs, inputs, must_stop, object, own_workflow, switch};
 use super::expressions::literal;
 use super::logic::{self, ROW};
 use crate::n8n::claims::{FIELD, is_tool_caller};
@@ -11,9 +11,11 @@ use crate::n8n::flow::{kind, list, name, short_kind};
 use crate::n8n::plan::{Library, calls_workflow};
 
 /// What an expression can read only where its tool stands.
-const OF_THE_CALLER: [&str; 10] = [
+const OF_THE_CALLER: [&str; 12] = [
     "$fromai",
     "$json",
+    "$data",
+    "$binary",
     "$(",
     "$node",
     "$input",
@@ -28,7 +30,7 @@ const EDITOR_MARK: &str = "/*n8n-auto-generated-fromAI-override*/";
 /// The height of the note's text above the nodes.
 const TEXT_HEIGHT: i64 = 240;
 const NOTE: &str = "## Tools: no second call after an unknown outcome\n\
-    Added by `ackdrop fix`. Each of these tools calls this workflow with the model's values, and its write is made here. If the service \
+    Added by `ackdrop fix`. Each of these tools calls this workflow with the model's values, and its write is made here. If an app \
     refuses it, the model may try again. After any other failure, the job goes to review, and the tool does nothing more in that \
     execution. Those calls go to review too, marked *not run*.\n\n\
     **To resume:** `call 57` is the id of the execution that shows the values. Look at the service, do by hand what is missing, and set \
@@ -39,7 +41,7 @@ const NOTE: &str = "## Tools: no second call after an unknown outcome\n\
 pub(super) struct MovedTool {
     pub(super) tool: String,
     /// What stands in its place.
-    caller: Value,
+    pub(super) caller: Value,
     write: Value,
     /// The fields that the caller gives beside its own, if it has no typed inputs.
     loose_fields: Option<Vec<String>>,
@@ -65,10 +67,11 @@ impl MovedTool {
         } else if short_kind(own) == "toolHttpRequest" || parameters["optimizeResponse"] == true {
             return Err("only an HTTP Request Tool of the current kind and without Optimize Response can have one");
         } else if calls_workflow(own) {
-            let callee = library.callee(workflow, own).map(|(place, _)| place);
-            let mut nodes = callee.iter().flat_map(|(at, trigger)| library.behind(*at, trigger));
-            let writes = nodes.by_ref().filter(|(_, node)| library.types.writes(node)).count();
-            return Ok(Self::of_workflow(own, writes == 1));
+            return Ok(Self::of_workflow(own));
+        } else if must_stop(own) {
+            return Err("its result does not show whether it has failed. Move it into a sub-workflow");
+        } else if parameters.to_string().contains("autoMapInputData") {
+            return Err("it maps its columns automatically. Map each column");
         }
         let plain = kind(own)
             .strip_suffix("Tool")
@@ -103,7 +106,7 @@ impl MovedTool {
         }
     }
 
-    fn of_workflow(own: &Value, is_single: bool) -> Self {
+    fn of_workflow(own: &Value) -> Self {
         let (mut caller, parameters) = (without_settings(own), &own["parameters"]);
         let callee = match &parameters["workflowId"] {
             Value::Object(_) => parameters["workflowId"].clone(),
@@ -141,7 +144,8 @@ impl MovedTool {
             caller,
             write,
             loose_fields,
-            is_single,
+            // It may have written something else before a request was refused.
+            is_single: false,
         }
     }
 }
@@ -173,7 +177,10 @@ fn call_fields(tool: &Value, values: Option<Map<String, Value>>) -> Vec<(&'stati
 fn take_values(parameters: &mut Value) -> Map<String, Value> {
     fn walk(label: &str, value: &mut Value, values: &mut Map<String, Value>) {
         match value {
-            Value::String(text) if text.starts_with('=') => *text = with_fields(label, text, values),
+            // SQL has expressions without the mark of one.
+            Value::String(text) if text.starts_with('=') || matches!(label, "query" | "sqlQuery") => {
+                *text = with_fields(label, text, values)
+            }
             Value::Array(items) => items.iter_mut().for_each(|item| walk(label, item, values)),
             Value::Object(fields) => {
                 for (name, field) in fields {
@@ -211,21 +218,25 @@ fn with_fields(label: &str, template: &str, values: &mut Map<String, Value>) -> 
                 .into_iter()
                 .chain((2..).map(|number| format!("{label}{number}")));
             let name = names.find(|name| !values.contains_key(name)).unwrap_or_default();
-            let code = code.replace(EDITOR_MARK, "");
-            let code = code.trim().trim_end_matches(';');
-            // A comment must not swallow the comma.
-            let end = if code.lines().last().is_some_and(|line| line.contains("//")) {
-                "\n"
-            } else {
-                ""
-            };
             read = format!(" $json.{name} ");
-            values.insert(name, json!(format!("{code}{end}")));
+            values.insert(name, json!(on_its_own(code)));
         }
         text.extend([before, "{{", &read, "}}"]);
         rest = after;
     }
     text + rest
+}
+
+/// Returns the code of an expression as one value among others. n8n takes most errors for no value, which must not befall the others.
+fn on_its_own(code: &str) -> String {
+    let code = code.replace(EDITOR_MARK, "");
+    let code = code.trim().trim_end_matches(';');
+    if code.starts_with("$fromAI(") && code.find(')') == Some(code.len() - 1) {
+        return code.to_owned();
+    }
+    format!(
+        "(() => {{ try {{ return (\n      {code}\n    ); }} catch (error) {{ if (error.name.startsWith('Expression')) throw error; }} }})()"
+    )
 }
 
 /// Adds the writes of these tools below all else. The workflow has its claim logic.
@@ -254,13 +265,9 @@ pub(super) fn add(canvas: &mut Canvas, tools: &[MovedTool]) {
     canvas.connect(&calls, output, &fork, 0);
     let mut rows = 0;
     for (output, moved) in (1..).zip(tools) {
-        canvas.edit(&moved.tool, |tool| {
-            let place = tool["position"].take();
-            *tool = moved.caller.clone();
-            tool["position"] = place;
-        });
         let (mut write, own) = (moved.write.clone(), canvas.free_name(&format!("{} call", moved.tool)));
-        write["name"] = json!(own);
+        // Without a result, Record would not run.
+        (write["name"], write["alwaysOutputData"]) = (json!(own), json!(true));
         canvas.add(write, at(1, rows));
         canvas.connect(&fork, output, &own, 0);
         for input in moved.loose_fields.iter().flatten() {
@@ -293,7 +300,7 @@ pub(super) fn add(canvas: &mut Canvas, tools: &[MovedTool]) {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::take_values;
+    use super::{on_its_own, take_values};
 
     #[test]
     fn only_what_reads_the_model_or_the_items_moves_to_the_caller() {
@@ -302,11 +309,12 @@ mod tests {
             "text": "=Dear {{$json.name}}, on {{ $now }}: {{ $('Order').item.json.id; }} {{ open",
             "sheet": {"__rl": true, "value": "={{ $fromAi('sheet') // which }}"},
             "columns": {"value": {"1 größe": "={{ $json.size }}", "key": "={{ $env.KEY }}", "plain": "{{ $json.a }}"}},
+            "sqlQuery": "DELETE {{ $fromAI('id') }}",
         });
         let values = Value::from(take_values(&mut parameters));
         let wanted = json!({
-            "to": "$fromAI('To', ``, 'string')", "text": "$json.name", "text2": "$('Order').item.json.id",
-            "sheet": "$fromAi('sheet') // which\n", "gre": "$json.size",
+            "to": "$fromAI('To', ``, 'string')", "text": on_its_own("$json.name"), "text2": on_its_own("$('Order').item.json.id"),
+            "sheet": on_its_own("$fromAi('sheet') // which"), "gre": on_its_own("$json.size"), "sqlQuery": "$fromAI('id')",
         });
         assert_eq!(values, wanted);
         let wanted = json!({
@@ -314,6 +322,7 @@ mod tests {
             "text": "=Dear {{ $json.text }}, on {{ $now }}: {{ $json.text2 }} {{ open",
             "sheet": {"__rl": true, "value": "={{ $json.sheet }}"},
             "columns": {"value": {"1 größe": "={{ $json.gre }}", "key": "={{ $env.KEY }}", "plain": "{{ $json.a }}"}},
+            "sqlQuery": "DELETE {{ $json.sqlQuery }}",
         });
         assert_eq!(parameters, wanted);
     }
