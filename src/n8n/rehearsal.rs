@@ -9,7 +9,7 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::bundle::Bundle;
-use super::claims::uses_claims;
+use super::claims::{is_claim, uses_claims};
 use super::copy::Variant;
 use super::execution::Execution;
 use super::flow::{list, name};
@@ -27,6 +27,8 @@ use crate::client::SuiteClient;
 const MAX_RUNS: usize = 30;
 /// How long a run may take while the workflow is mended.
 const MENDING_LIMIT: Duration = Duration::from_secs(15);
+/// What each claim adds to that, for its two executions. Without any limit, a repaired workflow would be mended otherwise than its original.
+const CLAIM_LIMIT: Duration = Duration::from_secs(8);
 
 pub(super) struct Rehearsal<'r> {
     pub(super) n8n: &'r Arc<N8n>,
@@ -130,11 +132,13 @@ impl Rehearsal<'_> {
             }
             Err(StageError::Other(error)) => return Err(error),
         };
-        // Each claim takes two more executions, so a repaired workflow may be slow without hanging.
-        let limit = if self.source.mends && !self.bundle.nodes().any(uses_claims) {
-            self.source.timeout.min(MENDING_LIMIT)
-        } else {
-            self.source.timeout
+        let claims = self.bundle.nodes().filter(|node| is_claim(node)).count();
+        let limit = match self.source.mends {
+            true => self
+                .source
+                .timeout
+                .min(MENDING_LIMIT + CLAIM_LIMIT * u32::try_from(claims).unwrap_or_default()),
+            false => self.source.timeout,
         };
         // Providers describe a request fully only while such a stream is open.
         let _summaries = self.suite.stream("/_events/stream?summary=true&body_bytes=0").await?;
