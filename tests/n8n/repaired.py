@@ -1,8 +1,9 @@
 """Repaired workflows in an n8n that no drill has set up: imported through the editor, with fault rules. Prints a line a case.
 
-repaired.py ACKDROP INSTALLED_N8N POSTGRES_BIN EDITOR_SCRIPT [sqlite | queue | pictures]…
+repaired.py ACKDROP INSTALLED_N8N POSTGRES_BIN EDITOR_SCRIPT [sqlite | queue | tool | pictures]…
 """
 
+import functools
 import json
 import os
 import pathlib
@@ -74,11 +75,11 @@ class Instance(lab.World):
         self.table = next(node["parameters"]["tableName"] for node in flow["nodes"] if "tableName" in node["parameters"])
         self.until_listening(path)
 
-    def rows(self, job, **values):
+    def rows(self, job, condition="eq", **values):
         """Gives the rows of a job, after changing them as a person does in the table's page."""
         tables = f"projects/{self.rest('projects/personal')['id']}/data-tables"
         table = next(table["id"] for table in self.rest(tables)["data"] if table["name"] == self.table)
-        wanted = {"type": "and", "filters": [{"columnName": "job", "condition": "eq", "value": job}]}
+        wanted = {"type": "and", "filters": [{"columnName": "job", "condition": condition, "value": job}]}
         if values:
             self.rest(f"{tables}/{table}/rows", {"filter": wanted, "data": values}, "PATCH")
         return self.rest(f"{tables}/{table}/rows?filter={lab.urllib.parse.quote(json.dumps(wanted))}")["data"]
@@ -168,6 +169,22 @@ class Instance(lab.World):
         gifts = sorted((gift["seat"], gift["to"]) for gift in (json.loads(event["request"]["body"]) for event in events))
         expect("the gifts", gifts, [("a", "a@example.com"), ("c", "c@example.com")])
 
+    def tool(self, file):
+        """a tool whose response is lost is not run again, and only in that execution"""
+        model = {"apiKey": "fake", "url": f"{self.lab.url}/~{self.name}/openai/v1"}
+        self.rest("credentials", {"name": "lab: OpenAI", "type": "openAiApi", "data": model})
+        self.publish(file, "refund")
+        self.begin()
+        self.admin("_objects/openai/rules/again", {"again": True}, "PUT")
+        self.admin("_objects/openai/rules/refund", {"tool": "Refund", "arguments": {"reason": "late"}}, "PUT")
+        self.fault(mode="drop-after-commit", provider="webhook", on=1)
+        for number in ("17", "18"):
+            self.post("refund", order=number)
+        sent = [json.loads(event["request"]["body"]) for event in self.admin("_events?provider=webhook")["events"]]
+        expect("the refunds", sent, [{"order": number, "reason": "late"} for number in ("17", "18")])
+        jobs = sorted((row["job"].split(":")[0], row["state"]) for row in self.rows("Refund%", "like"))
+        expect("the jobs", jobs, [("Refund", "done"), ("Refund", "review"), ("Refund (not run)", "pending")])
+
 
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
@@ -175,20 +192,23 @@ def main():
     node, n8n = (pathlib.Path(installed, "node_modules", name, "bin", name) for name in ("node", "n8n"))
     with lab.Lab(binary, node, n8n, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repaired.") as folder:
         repairs = Repairs(here, installed, folder)
-        order, tickets = (repairs.repaired(REPAIRS / name, *QUICK)[1] for name in ("order.json", "tickets.json"))
-        for mode in modes or ("sqlite", "queue"):
+        fixed = functools.cache(lambda name: repairs.repaired(REPAIRS / f"{name}.json", *QUICK)[1])
+        for mode in modes or ("sqlite", "queue", "tool"):
             instance = Instance(here, mode, editor, repairs.env["TEST_REDIS_PORT"] if mode == "queue" else None)
             instance.prepare()
             if mode == "pictures":
-                for file, name in ((REPAIRS / "order.json", "before"), (order, "after")):
+                for file, name in ((REPAIRS / "order.json", "before"), (fixed("order"), "after")):
                     instance.through_editor(file, lab.HERE.parent.parent / f"docs/images/fix-{name}.png")
                     print(f"ok   the canvas {name} the repair")
                 continue
+            if mode == "tool":
+                files.passes(f"repaired: {instance.tool.__doc__}", instance.tool, fixed("refund"))
+                continue
             instance.start_workers()
-            instance.publish(order, "order")
+            instance.publish(fixed("order"), "order")
             for case in (instance.pairs, instance.killed_after, instance.killed_before):
                 files.passes(f"repaired, {mode}: {case.__doc__}", case)
-            instance.publish(tickets, "tickets")
+            instance.publish(fixed("tickets"), "tickets")
             files.passes(f"repaired, {mode}: {instance.tickets.__doc__}", instance.tickets)
             for process in (instance.process, *instance.workers):
                 lab.end(process)

@@ -8,7 +8,7 @@ use crate::n8n::flow::{list, name, short_kind};
 /// The distance between two nodes in a row.
 pub(super) const STEP: i64 = 224;
 /// How far apart two rows are at least.
-const ROW: i64 = 160;
+pub(super) const ROW: i64 = 160;
 
 /// A position on the canvas.
 pub(super) type Point = (i64, i64);

@@ -84,6 +84,8 @@ impl Claim {
         }
 
         let (x, y) = canvas.position(write);
+        let helpers = flow.helpers(write).into_iter().flat_map(|helper| flow.from(helper));
+        let helpers: Vec<_> = helpers.map(|helper| (helper, canvas.position(helper))).collect();
         let item = match &self.jobs {
             Jobs::Events(_) => {
                 canvas.make_room((x, y), 3, &next);
@@ -118,6 +120,9 @@ impl Claim {
                 node["onError"] = json!("continueRegularOutput");
             }
         });
+        for (helper, (x, y)) in helpers {
+            canvas.edit(helper, |node| node["position"] = json!([x + 2 * STEP, y]));
+        }
         canvas.redirect(write, &claim, |_, _| true);
         canvas.hand_over(write, &record);
         canvas.chain(&[&claim, &route, write, &record]);

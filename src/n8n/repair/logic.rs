@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::canvas::{Canvas, Point, STEP, elements, field, node};
+use super::canvas::{self, Canvas, Point, STEP, elements, field, node};
 use super::claim::equals;
 use super::expressions::reference;
 use super::tables::{FIND, KEPT_DAYS, Store};
@@ -97,8 +97,8 @@ fn is_claim() -> Value {
     equals(&format!("$json.{FIELD}.step"), "claim")
 }
 
-/// Lets the claim logic look for earlier calls of a tool. Returns the node and output that give it its calls.
-pub(super) fn prepare_for_tools(canvas: &mut Canvas) -> Option<(String, usize)> {
+/// Lets the claim logic look for earlier calls of a tool. Returns the node and output that give it its calls, and a place behind them.
+pub(super) fn prepare_for_tools(canvas: &mut Canvas) -> Option<(String, usize, Point)> {
     let flow = Flow::new("", &canvas.json);
     let left = |conditions: &Value| conditions["conditions"][0]["leftValue"].clone();
     let is_step = |node: &&Value| left(&node["parameters"]["conditions"]) == left(&is_claim());
@@ -117,7 +117,12 @@ pub(super) fn prepare_for_tools(canvas: &mut Canvas) -> Option<(String, usize)> 
     }
     let source = *flow.before(step).first()?;
     let output = flow.outputs(source).iter().position(|nodes| nodes.contains(&step))?;
-    Some((source.to_owned(), output))
+    let (x, y) = canvas.position(step);
+    Some((
+        source.to_owned(),
+        output,
+        canvas.place_below((x, y - ROW - canvas::ROW)),
+    ))
 }
 
 /// Returns the body of a function of `scripts.js`, without its types.

@@ -100,7 +100,7 @@ export function reply($, $input) {
   const jobs = $('{list}').all().map(({ json }) => json);
   // Its job stays pending, so that a person learns of it.
   if (jobs.some(job => job.isHeld)) {
-    throw new Error('Not run, because an earlier call of this tool may have taken effect. Do not repeat it. A person will review both');
+    throw new Error('Not run, because an earlier call of this tool may have taken effect. Do not repeat it. It is in review');
   }
   const found = jobs.length ? $('{find}').all().map(({ json }) => json) : [];
   for (const { job, holder, items } of jobs) {

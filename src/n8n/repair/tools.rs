@@ -28,7 +28,7 @@ const OF_THE_CALLER: [&str; 12] = [
 /// The mark by which n8n's editor shows a whole parameter as left to the model.
 const EDITOR_MARK: &str = "/*n8n-auto-generated-fromAI-override*/";
 /// The height of the note's text above the nodes.
-const TEXT_HEIGHT: i64 = 240;
+const TEXT_HEIGHT: i64 = 144;
 const NOTE: &str = "## Tools: no second call after an unknown outcome\n\
     Added by `ackdrop fix`. Each of these tools calls this workflow with the model's values, and its write is made here. If an app \
     refuses it, the model may try again. After any other failure, the job goes to review, and the tool does nothing more in that \
@@ -244,7 +244,7 @@ pub(super) fn add(canvas: &mut Canvas, tools: &[MovedTool]) {
     if tools.is_empty() {
         return;
     }
-    let Some((calls, output)) = logic::prepare_for_tools(canvas) else {
+    let Some((calls, output, place)) = logic::prepare_for_tools(canvas) else {
         return;
     };
     let (left, bottom) = canvas.corner();
@@ -260,7 +260,7 @@ pub(super) fn add(canvas: &mut Canvas, tools: &[MovedTool]) {
         "[{}].find(tool => tool === $json.{FIELD}.tool) ?? 'no tool'",
         listed.join(", ")
     );
-    canvas.add(switch(&fork, &which, &names), at(0, 0));
+    canvas.add(switch(&fork, &which, &names), place);
     *canvas.output(&fork, 0) = std::mem::take(canvas.output(&calls, output));
     canvas.connect(&calls, output, &fork, 0);
     let mut rows = 0;
@@ -268,7 +268,7 @@ pub(super) fn add(canvas: &mut Canvas, tools: &[MovedTool]) {
         let (mut write, own) = (moved.write.clone(), canvas.free_name(&format!("{} call", moved.tool)));
         // Without a result, Record would not run.
         (write["name"], write["alwaysOutputData"]) = (json!(own), json!(true));
-        canvas.add(write, at(1, rows));
+        canvas.add(write, at(2, rows));
         canvas.connect(&fork, output, &own, 0);
         for input in moved.loose_fields.iter().flatten() {
             logic::declare(canvas, input, "any");
@@ -289,7 +289,7 @@ pub(super) fn add(canvas: &mut Canvas, tools: &[MovedTool]) {
         claim.add_to(canvas);
         rows += 1;
     }
-    let note = json!({"content": NOTE, "width": 5 * STEP + 32, "height": at(0, rows).1 - top - 96, "color": 7});
+    let note = json!({"content": NOTE, "width": 6 * STEP + 32, "height": at(0, rows).1 - top - 96, "color": 7});
     canvas.add(
         node(&canvas.free_name("About tools"), "stickyNote", 1.0, &note),
         (left, top),
