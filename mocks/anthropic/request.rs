@@ -58,6 +58,7 @@ fn message(message: &Value) -> Message {
 fn tool(tool: &Value) -> Option<Tool> {
     Some(Tool {
         name: tool["name"].as_str()?.to_owned(),
+        description: tool["description"].as_str().unwrap_or_default().to_owned(),
         parameters: restored(tool.get("input_schema")?),
     })
 }

@@ -72,6 +72,7 @@ fn result_text(response: &Value) -> String {
 fn tool(function: &Value) -> Option<Tool> {
     Some(Tool {
         name: function["name"].as_str()?.to_owned(),
+        description: function["description"].as_str().unwrap_or_default().to_owned(),
         parameters: schema::find(function, ["parameters", "parametersJsonSchema"]).unwrap_or_default(),
     })
 }

@@ -95,6 +95,18 @@ fn each_offered_tool_is_called_once_and_then_comes_an_answer() {
 }
 
 #[test]
+fn a_tool_that_takes_one_text_gets_the_json_that_it_describes() {
+    let description = "Books.\n\tTool expects valid stringified JSON object with 2 properties.\n\tProperty names:\n\t\
+        email: (description: of the guest, type: any, type: string, required: true),\n seats: (description: , type: number, required: true)";
+    let parameters = json!({"type": "object", "properties": {"input": {"type": "string"}}});
+    let function = json!({"name": "book", "description": description, "parameters": parameters});
+    let tools = json!({"tools": [{"type": "function", "function": function}]});
+    let message = chat(&openai(), &json!([{"role": "user", "content": "go"}]), &tools);
+    let wanted = json!({"input": r#"{"email":"someone@example.com","seats":1}"#});
+    assert_eq!(message["tool_calls"][0]["function"]["arguments"], wanted.to_string());
+}
+
+#[test]
 fn a_response_goes_on_from_the_one_before() {
     let openai = openai();
     let tool = json!([{"type": "function", "name": "find", "parameters": {"type": "object", "properties": {}}}, {"type": "web_search"}]);

@@ -41,15 +41,37 @@ pub(crate) fn next_turn(tx: &Tx<'_>, prompt: &Prompt) -> Turn {
 impl Tool {
     /// Calls the tool with arguments that its schema allows.
     pub(super) fn call(&self) -> Turn {
-        let arguments = match &self.parameters {
+        let mut arguments = match &self.parameters {
             Value::Object(_) => example(&self.parameters),
             _ => json!({}),
         };
+        if let Some(input) = arguments.get_mut("input").filter(|input| input.is_string())
+            && let Some(schema) = described_arguments(&self.description)
+        {
+            *input = example(&schema).to_string().into();
+        }
         Turn::Call {
             name: self.name.clone(),
             arguments,
         }
     }
+}
+
+/// Returns the JSON Schema of the arguments that a tool of n8n lists in its description, because it takes them as one text.
+fn described_arguments(description: &str) -> Option<Value> {
+    let (_, list) = description.split_once("expects valid stringified JSON object")?;
+    let parts: Vec<_> = list.split(": (description: ").collect();
+    let property = |pair: &[&str]| {
+        let name = pair[0].lines().last()?.trim();
+        let kind = match pair[1].rsplit_once(", type: ")?.1.split(',').next()? {
+            "json" => "object",
+            kind @ ("number" | "boolean" | "object") => kind,
+            _ => "string",
+        };
+        Some((name.to_owned(), json!({"type": kind})))
+    };
+    let properties: Value = parts.windows(2).filter_map(property).collect();
+    Some(json!({"type": "object", "properties": properties}))
 }
 
 fn next_tool(prompt: &Prompt) -> Option<&Tool> {

@@ -62,6 +62,7 @@ pub(crate) enum Format {
 #[derive(Debug)]
 pub(crate) struct Tool {
     pub(crate) name: String,
+    pub(crate) description: String,
     /// The JSON Schema of its arguments.
     pub(crate) parameters: Value,
 }

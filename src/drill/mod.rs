@@ -76,7 +76,7 @@ pub use self::outcome::UsedN8n;
 pub(crate) use self::proof::{Differences, DrilledTrigger};
 pub use self::repeat::quoted;
 pub(crate) use self::repeat::{header_argument, quoted_without_secrets};
-pub(crate) use self::repeats::repeated_writes;
+pub(crate) use self::repeats::{repeated_writes, silent_failures};
 pub(crate) use self::scenario::ScenarioName;
 pub(crate) use self::scheduler::{DrillStep, run};
 pub(crate) use self::set::{DrillSet, Subject};

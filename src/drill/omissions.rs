@@ -24,7 +24,8 @@ impl DrillOutcome {
     fn not_for_repair(&self, name: ScenarioName, drilled: &BTreeSet<String>) -> Option<&'static str> {
         let (nodes, scenario) = (&self.names[name.call?].nodes, name.scenario);
         let judgements = self.results.iter().map(|result| &result.judgement);
-        let mut repeats = judgements.flat_map(|judgement| judgement.duplicates.iter().chain(&judgement.behind_guard));
+        let mut repeats =
+            judgements.flat_map(|judgement| judgement.duplicates.iter().chain(&judgement.possible_duplicates));
         if (scenario.waits() || scenario.fault == Injection::Kill) && repeats.any(|one| one.call == name.call) {
             return Some("that call is repeated without it, too");
         }

@@ -44,8 +44,8 @@ pub(super) struct Judgement {
     /// How often each call of the baseline took effect.
     pub(super) counts: Vec<usize>,
     pub(super) duplicates: Vec<Duplicate>,
-    /// The duplicates that do not count, because a replaced guard might have prevented them.
-    pub(super) behind_guard: Vec<Duplicate>,
+    /// The repeats that are only a doubt: a guard might have prevented them, or the real service might not mind them.
+    pub(super) possible_duplicates: Vec<Duplicate>,
     pub(super) doubt: Option<Doubt>,
     pub(super) loss: Option<Loss>,
     /// The calls that never took effect.
@@ -125,8 +125,10 @@ pub(super) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judge
         .iter()
         .any(|extra| extra.change.category == Category::Message);
     let is_done_before = run.has_try(TryReason::AfterSuccess) && judgement.missing.is_empty();
-    judgement.is_reported =
-        is_alerted || run.sweeper_alerted || (run.final_error().is_some() && !is_done_before) || gave_up(baseline, run);
+    judgement.is_reported = is_alerted
+        || run.is_reported_by_n8n
+        || (run.final_error().is_some() && !is_done_before)
+        || gave_up(baseline, run);
     judgement.loss = match rejected_call(baseline, run) {
         Some(call) if !judgement.missing.is_empty() || (judgement.is_reported && !is_done_before) => {
             Some(Loss::KeyMismatch(call))
@@ -161,7 +163,8 @@ impl Judgement {
         };
         if let Some(change) = self.duplicates.iter().find_map(guard) {
             self.doubt = Some(Doubt::Replaced(format!("{change}.")));
-            self.behind_guard = self.duplicates.extract_if(.., |one| guard(one).is_some()).collect();
+            let guarded = self.duplicates.extract_if(.., |one| guard(one).is_some());
+            self.possible_duplicates.extend(guarded);
         }
     }
 
@@ -169,10 +172,11 @@ impl Judgement {
     pub(super) fn weigh_unmodelled(&mut self, baseline: &Baseline, run: &Run) {
         let open = OpenCalls::of(run, &baseline.assumptions);
         let mut guards = Vec::new();
-        self.duplicates.retain(|duplicate| {
+        let guarded = self.duplicates.extract_if(.., |duplicate| {
             let guard = open.guard_between(duplicate.first.request.id, duplicate.repeat.request.id);
-            guard.map(|guard| guards.push(guard)).is_none()
+            guard.map(|guard| guards.push(guard)).is_some()
         });
+        self.possible_duplicates.extend(guarded);
         let decisive = guards.into_iter().next().or_else(|| open.misleading());
         if decisive.is_some() && matches!(self.doubt, None | Some(Doubt::NotBack | Doubt::NotFired)) {
             self.doubt = decisive.map(Doubt::Unmodelled);
@@ -215,10 +219,21 @@ impl Judgement {
         };
         let keys: BTreeSet<_> = left.iter().map(|effect| effect.key()).collect();
         let has_one_key = keys.len() == 1 && first.key().is_some() && left.len() > 1;
+        let repeat = left.iter().find(|effect| effect.key() != first.key()).or(left.get(1));
+        let duplicate = Duplicate {
+            call,
+            first: (*first).clone(),
+            repeat: (*repeat.unwrap_or(last)).clone(),
+            count,
+        };
         match call {
-            Some(call) if first.change.action == Action::Unknown => self.doubt = Some(Doubt::UnknownWrite(call)),
+            Some(call) if first.change.action == Action::Unknown => {
+                self.doubt = Some(Doubt::UnknownWrite(call));
+                self.possible_duplicates.push(duplicate);
+            }
             Some(call) if has_one_key && !first.is_modelled() && first.adds_up() => {
                 self.doubt = Some(Doubt::UnknownKey(call));
+                self.possible_duplicates.push(duplicate);
             }
             None if (has_one_key || first.change.action == Action::Unknown) && !first.is_modelled() => {
                 self.doubt = Some(Doubt::UnknownService(first.request.summary.endpoint.clone()));
@@ -230,13 +245,7 @@ impl Judgement {
                     .any(|known| known.call == call && known.first.change.category <= first.change.category) => {}
             _ => {
                 self.duplicates.retain(|known| call.is_none() || known.call != call);
-                let repeat = left.iter().find(|effect| effect.key() != first.key()).or(left.get(1));
-                self.duplicates.push(Duplicate {
-                    call,
-                    first: (*first).clone(),
-                    repeat: (*repeat.unwrap_or(last)).clone(),
-                    count,
-                });
+                self.duplicates.push(duplicate);
             }
         }
     }

@@ -9,6 +9,8 @@ use super::flow::{Flow, name, short_kind};
 pub(super) const FIELD: &str = "ackdrop";
 /// How the name of each table of claims begins.
 pub(super) const TABLE_PREFIX: &str = "ackdrop_claims_";
+/// The JavaScript for the id of a job that belongs to no event.
+pub(super) const EXECUTION_ID: &str = "'execution ' + $execution.id";
 /// How long a job may be pending, in minutes and as the sweeper's nodes write it.
 pub(super) const AGE_LIMIT_MINUTES: u32 = 45;
 pub(super) const AGE_LIMIT: &str = "{ minutes: 45 }";
@@ -22,6 +24,11 @@ fn is_step(node: &Value, step: &str) -> bool {
 /// Returns whether a node claims the job of a write.
 pub(super) fn is_claim(node: &Value) -> bool {
     is_step(node, "claim")
+}
+
+/// Returns whether a claim is for one execution, and so stops no other.
+pub(super) fn is_per_execution(claim: &Value) -> bool {
+    claim["parameters"].to_string().contains(EXECUTION_ID)
 }
 
 /// Returns whether a model's tool calls its own workflow, which makes its write after a claim.

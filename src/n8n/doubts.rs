@@ -7,7 +7,7 @@ use time::OffsetDateTime;
 
 use super::bundle::Entry;
 use super::change::{Change, ChangeKind};
-use super::claims::{is_claim, is_claim_node};
+use super::claims::{is_claim, is_claim_node, is_per_execution};
 use super::execution::Execution;
 use super::flow::{continues, name, service, text};
 use super::insight::{Insight, Node, quoted};
@@ -166,7 +166,8 @@ impl Insight {
         let times = self.history().values().find_map(times_in);
         let is_stopped = |time: OffsetDateTime| {
             let claim = self.site_at(time).and_then(|site| self.claim_of(0, &site.node));
-            claim.is_some_and(|claim| self.most_runs(0, claim) > 1)
+            let is_for_events = |claim| !self.bundle.members[0].flow.node(claim).is_some_and(is_per_execution);
+            claim.is_some_and(|claim| is_for_events(claim) && self.most_runs(0, claim) > 1)
         };
         times.is_some_and(|times| times.into_iter().all(is_stopped))
     }

@@ -192,6 +192,12 @@ impl Insight {
             .is_some_and(|executions| executions.iter().any(alerts))
     }
 
+    /// Returns whether a sub-workflow has failed in a run while no caller waited for it. n8n then runs its error workflow, as for any other.
+    pub(crate) fn has_failed_on_its_own(&self, run: &str) -> bool {
+        let is_it = |one: &Execution| one.is_detached && matches!(one.status.as_str(), "error" | "crashed");
+        self.history().get(run).is_some_and(|all| all.iter().any(is_it))
+    }
+
     /// Returns the name of a node if it is in the drilled workflow.
     pub(crate) fn own_name(node: Node<'_>) -> Option<String> {
         (node.member == 0).then(|| node.name().to_owned())

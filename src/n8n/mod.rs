@@ -61,7 +61,8 @@ pub use self::install::{Program, USUAL_VERSION, find};
 pub(crate) use self::plan::{Case, Library, NoCase};
 pub use self::process::N8n;
 pub(crate) use self::repair::{
-    GivenId, Repair, RepairError, RepairOptions, RepairStep, RepeatedWrite, Repetition, Store, UnclearId,
+    Findings, GivenId, Repair, RepairError, RepairOptions, RepairStep, RepeatedWrite, Repetition, Site, Store,
+    UnclearId,
 };
 pub use self::source::WorkflowSource;
 pub(crate) use self::source::{fuzz, parse_event};

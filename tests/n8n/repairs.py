@@ -47,6 +47,11 @@ KNOWN = {
 }
 
 
+def reviews(drill, call):
+    """Gives for each fault of a call whether a person is told."""
+    return {cell["fault"]: cell["review"] for cell in drill["cells"] if cell["call"] == call}
+
+
 class Repairs(Verdicts):
     def fix(self, source, *flags):
         """Repairs a copy of a file. Gives the finished process, its report, and the repaired file."""
@@ -151,10 +156,43 @@ class Repairs(Verdicts):
         expect("whether a refusal goes to review, as an earlier write may have happened", refused, [True])
 
     def no_waiting(self):
-        """a node that starts a sub-workflow and does not wait for it gets the claim, and only the lost work remains"""
-        _, report, _ = self.fix(REPAIRS / "no-waiting.json", "--id", "$json.body.order", *QUICK)
+        """a node that starts a sub-workflow and does not wait for it gets the claim, and a failure there is not silent"""
+        report, _ = self.repaired(REPAIRS / "no-waiting.json", "--id", "$json.body.order", *QUICK)
         expect("the repairs", [(change["node"], change["repair"]) for change in report["changes"]], [("Start job", "claim")])
-        expect("what happens twice", report["after"]["too_often"], [])
+        expect("whether an email that never arrives is reported", reviews(report["before"], 1)["never-arrived"], True)
+
+    def old_http_tools(self):
+        """the model fills the placeholders of both versions of the old HTTP Request Tool, which then get a claim"""
+        report, output = self.repaired(REPAIRS / "old-http-tools.json", *WITH_REFUSAL)
+        expect("the claims", sorted(change["node"] for change in report["changes"]), ["Book", "Invite"])
+        expect_in("the calls of the original", "/rooms/text/bookings", str(report["before"]["calls"]))
+        nodes = {node["name"]: node for node in json.loads(output.read_text())["nodes"]}
+        expect("the credential", nodes["Book call"]["credentials"]["httpHeaderAuth"]["name"], "Tables")
+
+    def older_agent(self):
+        """an agent that gives each tool one text does not get a tool with several arguments"""
+        workflow = json.loads((REPAIRS / "old-http-tools.json").read_text())
+        workflow["nodes"][1]["parameters"]["agent"] = "conversationalAgent"
+        source = self.folder / "older-agent.json"
+        source.write_text(json.dumps(workflow))
+        _, report, output = self.fix(source, "--only=no-answer")
+        expect("result and output", (report["result"], output.exists()), ("no-repair", False))
+        expect_in("the reason", "Make it a Tools Agent", str(report["notes"]))
+
+    def other_way(self):
+        """two nodes share a job if a second execution sends the same by the other one"""
+        _, output = self.repaired(REPAIRS / "other-way.json", *QUICK)
+        nodes = {node["name"]: node for node in json.loads(output.read_text())["nodes"]}
+        expect_in("the job of the second node", "write: 'First receipt'", str(nodes["Claim Later receipt"]))
+
+    def doubts(self):
+        """a repeat that may be a duplicate gets a claim, and a failure that nobody would notice goes to review"""
+        report, _ = self.repaired(REPAIRS / "doubts.json", *QUICK)
+        texts = {change["node"]: change["text"] for change in report["changes"]}
+        expect_in("the write that is not modelled", "claim on $('Order')", texts["Remind"])
+        expect_in("the update", "claim for each execution", texts["Store order"])
+        reported = [reviews(report[drill], 3)["never-arrived"] for drill in ("before", "after")]
+        expect("whether an update that never arrives is reported", reported, [False, True])
 
     def ids(self):
         """an id for one trigger is not used for another"""
@@ -220,6 +258,10 @@ def main():
         "agent",
         "workflow_tools",
         "no_waiting",
+        "old_http_tools",
+        "older_agent",
+        "other_way",
+        "doubts",
         "digest",
         "resend",
         "replaced_guard",

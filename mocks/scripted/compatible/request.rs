@@ -70,6 +70,7 @@ fn tool(tool: &Value) -> Option<Tool> {
     (tool["type"] == "function").then_some(())?;
     Some(Tool {
         name: function["name"].as_str()?.to_owned(),
+        description: function["description"].as_str().unwrap_or_default().to_owned(),
         parameters: function["parameters"].clone(),
     })
 }

@@ -1,6 +1,6 @@
 //! `ackdrop fix`: drills a workflow file, repairs it, and proves the repair.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
 use std::sync::Arc;
@@ -15,9 +15,11 @@ use super::workflows::{Series, SeriesResult};
 use crate::cli::serve::Signals;
 use crate::cli::{CommandError, CommandOutcome, Console};
 use crate::drill::report::{RepairReport, RepairResult};
-use crate::drill::{Differences, Subject, Verdict, quoted, repeated_writes};
+use crate::drill::{Differences, Subject, Verdict, quoted, repeated_writes, silent_failures};
 use crate::input::STDIN;
-use crate::n8n::{GivenWorkflow, Library, Repair, RepairError, RepairOptions, RepeatedWrite, Store, UnclearId};
+use crate::n8n::{
+    Findings, GivenWorkflow, Library, Repair, RepairError, RepairOptions, RepeatedWrite, Store, UnclearId,
+};
 use crate::terminal::printable;
 
 /// How often a workflow is repaired and drilled. One repair may uncover the next duplicate.
@@ -111,15 +113,14 @@ impl Fix {
         let original = n8n.library(given.clone());
         let before = drilled(&series, &original, at, signals, console).await?;
         series.required = before.triggers.iter().map(|(subject, _)| subject.clone()).collect();
-        let mut repeated = match before.set.verdict() {
-            Verdict::Duplicate => all_repeated(&before),
-            _ => Vec::new(),
-        };
-        let (mut stubborn, mut last) = (BTreeSet::new(), None::<(Repair, SeriesResult)>);
+        let (mut findings, mut last) = (Findings::default(), None::<(Repair, SeriesResult)>);
+        if before.set.verdict() == Verdict::Duplicate {
+            add_findings(&mut findings, &before);
+        }
         let mut notes = Vec::new();
         for _ in 0..MAX_ROUNDS {
             let repair = original
-                .repair(at, &repeated, &stubborn, &options)
+                .repair(at, &findings, &options)
                 .map_err(|error| self.cannot_repair(error))?;
             notes.clone_from(&repair.notes);
             if repair.steps.is_empty() || last.as_ref().is_some_and(|(last, _)| last.workflow == repair.workflow) {
@@ -130,14 +131,7 @@ impl Fix {
             given[at].replace(output, &repair.workflow);
             let mut after = drilled(&series, &n8n.library(given), at, signals, console).await?;
             keep_unproven_branches(&before, &mut after);
-            let left = all_repeated(&after);
-            // Without its retries, a node that goes on after an error loses work unnoticed.
-            let is_lost = after.set.verdict() == Verdict::Lost;
-            let again = repeated
-                .iter()
-                .filter(|known| is_lost || left.iter().any(|one| one.site == known.site));
-            stubborn.extend(again.map(|known| known.site.node.clone()));
-            repeated.extend(left);
+            add_findings(&mut findings, &after);
             last = Some((repair, after));
         }
         let Some((repair, after)) = last else {
@@ -260,9 +254,17 @@ fn keep_unproven_branches(before: &SeriesResult, after: &mut SeriesResult) {
     }
 }
 
-fn all_repeated(drills: &SeriesResult) -> Vec<RepeatedWrite> {
-    let outcomes = drills.triggers.iter().map(|(_, drilled)| &drilled.outcome);
-    outcomes.flat_map(repeated_writes).collect()
+fn add_findings(findings: &mut Findings, drills: &SeriesResult) {
+    let outcomes = || drills.triggers.iter().map(|(_, drilled)| &drilled.outcome);
+    let repeated: Vec<_> = outcomes().flat_map(repeated_writes).collect();
+    let is_known = |one: &&RepeatedWrite| findings.repeated.iter().any(|known| known.site == one.site);
+    let again = repeated.iter().filter(is_known).map(|one| one.site.node.clone());
+    findings.stubborn.extend(again);
+    findings.repeated.extend(repeated);
+    // Lost work alone is no reason to change a workflow.
+    if !findings.repeated.is_empty() {
+        findings.silent.extend(outcomes().flat_map(silent_failures));
+    }
 }
 
 async fn drilled(

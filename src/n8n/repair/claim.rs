@@ -6,7 +6,7 @@ use super::canvas::{Canvas, STEP, node};
 use super::event_id::{EventId, EventIds};
 use super::expressions::{literal, reference, with_item, with_reference};
 use super::retries::{is_refusal, reachable};
-use crate::n8n::claims::{FIELD, is_claim_node};
+use crate::n8n::claims::{EXECUTION_ID, FIELD, is_claim_node};
 use crate::n8n::flow::{Flow, continues, kind, name, service};
 
 /// Whether an item is what a node gives for its error, by n8n's own rule.
@@ -28,6 +28,8 @@ pub(super) struct Claim {
 #[derive(Debug)]
 pub(super) enum Jobs {
     Events(EventIds),
+    /// All that a node does in one execution. Such a claim only tells a person about a failure.
+    Executions,
     /// One call of a tool.
     ToolCalls {
         /// The JavaScript for the write's item.
@@ -87,7 +89,7 @@ impl Claim {
         let helpers = flow.helpers(write).into_iter().flat_map(|helper| flow.from(helper));
         let helpers: Vec<_> = helpers.map(|helper| (helper, canvas.position(helper))).collect();
         let item = match &self.jobs {
-            Jobs::Events(_) => {
+            Jobs::Events(_) | Jobs::Executions => {
                 canvas.make_room((x, y), 3, &next);
                 "$json"
             }
@@ -139,23 +141,26 @@ impl Claim {
     fn ids(&self) -> Option<&EventIds> {
         match &self.jobs {
             Jobs::Events(ids) => Some(ids),
-            Jobs::ToolCalls { .. } => None,
+            Jobs::Executions | Jobs::ToolCalls { .. } => None,
         }
     }
 
     fn claim_fields(&self) -> Vec<(&'static str, String)> {
         let mut fields = vec![("step", literal("claim")), ("write", literal(&self.job))];
-        if let Some(ids) = self.ids() {
-            fields.push(("id", ids.expression()));
-            // One event may pass the node several times, as in a loop. A row has its own id, whichever round it comes in.
-            fields.extend((!ids.are_per_item()).then(|| ("round", "$runIndex".to_owned())));
-            fields.extend(ids.scope().map(|scope| ("from", scope)));
-        } else {
-            fields.extend([
+        let round = ("round", "$runIndex".to_owned());
+        match &self.jobs {
+            Jobs::Events(ids) => {
+                fields.push(("id", ids.expression()));
+                // One event may pass the node several times, as in a loop. A row has its own id, whichever round it comes in.
+                fields.extend((!ids.are_per_item()).then_some(round));
+                fields.extend(ids.scope().map(|scope| ("from", scope)));
+            }
+            Jobs::Executions => fields.extend([("id", EXECUTION_ID.to_owned()), round]),
+            Jobs::ToolCalls { .. } => fields.extend([
                 ("id", "'call ' + $execution.id".to_owned()),
                 ("from", format!("$json.{FIELD}.from")),
                 ("isTool", "true".to_owned()),
-            ]);
+            ]),
         }
         fields.push(("run", "$runIndex".to_owned()));
         fields

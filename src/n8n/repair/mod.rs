@@ -2,7 +2,7 @@
 //!
 //! `planner` chooses the repair for each write. `event_id` finds what names an event, unless there is a `given_id`. `in_place` adds a key
 //! or an upsert, and `retries` removes blind retries. `claim` puts three nodes beside a write, and `logic` adds what they share, with the
-//! nodes of `tables`. `tools` moves the write of a model's tool to where it can have a claim. All edit the file through `canvas` and
+//! nodes of `tables`. `tools` moves the write of a model's tool to where it can have a claim, after `old_http_tool` has translated n8n's first kind. All edit the file through `canvas` and
 //! `expressions`.
 
 mod canvas;
@@ -12,6 +12,7 @@ mod expressions;
 mod given_id;
 mod in_place;
 mod logic;
+mod old_http_tool;
 mod planner;
 mod retries;
 mod tables;
@@ -24,6 +25,16 @@ use serde_json::Value;
 pub(crate) use self::event_id::UnclearId;
 pub(crate) use self::given_id::GivenId;
 pub(crate) use self::tables::Store;
+
+/// What the drills of a workflow have found so far.
+#[derive(Debug, Default)]
+pub(crate) struct Findings {
+    pub(crate) repeated: Vec<RepeatedWrite>,
+    /// The nodes that get a claim, because a smaller repair was not enough.
+    pub(crate) stubborn: BTreeSet<String>,
+    /// The nodes after whose failure work is lost and nobody is told.
+    pub(crate) silent: BTreeSet<String>,
+}
 
 /// A write that a drill saw twice.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,8 +69,8 @@ pub(crate) enum Repetition {
     Tool(String),
     /// Another execution makes the call again.
     SecondRun,
-    /// A sweeper makes the call again, with a node of its own.
-    Sweeper(Site),
+    /// A sweeper or a second execution makes the call again, with this other node.
+    OtherNode(Site),
 }
 
 /// What the user has chosen.

@@ -1,6 +1,6 @@
 //! Chooses the smallest repair for each write.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use twox_hash::XxHash3_128;
@@ -12,11 +12,12 @@ use super::expressions::literal;
 use super::given_id::{self, GivenId};
 use super::tools::{self, MovedTool};
 use super::{
-    Repair, RepairError, RepairOptions, RepairStep, RepeatedWrite, Repetition, Site, UnclearId, in_place, logic,
-    retries,
+    Findings, Repair, RepairError, RepairOptions, RepairStep, RepeatedWrite, Repetition, Site, UnclearId, in_place,
+    logic, retries,
 };
-use crate::n8n::claims::{TABLE_PREFIX, is_route, uses_claims};
+use crate::n8n::claims::{TABLE_PREFIX, is_claim_node, is_route, uses_claims};
 use crate::n8n::flow::{name, service};
+use crate::n8n::fork::is_fork;
 use crate::n8n::plan::{Library, Origin};
 use crate::n8n::store::{Guards, access};
 use crate::terminal::printable;
@@ -38,12 +39,14 @@ struct Planner<'p> {
 }
 
 impl Library {
-    /// Repairs these writes of a workflow. Those at the nodes in `stubborn` get a claim, because a smaller repair was not enough.
     pub(crate) fn repair(
         &self,
         workflow: usize,
-        repeated: &[RepeatedWrite],
-        stubborn: &BTreeSet<String>,
+        Findings {
+            repeated,
+            stubborn,
+            silent,
+        }: &Findings,
         options: &RepairOptions,
     ) -> Result<Repair, RepairError> {
         let flow = self.flow(workflow);
@@ -88,6 +91,7 @@ impl Library {
                     .map_err(RepairError::UnclearId)?;
             }
         }
+        silent.iter().for_each(|node| planner.review_failures(node));
         planner.finish()
     }
 }
@@ -106,7 +110,7 @@ impl Planner<'_> {
         let Site { node, write, .. } = &all[0].site;
         let (ids, merger) = (self.ids(all.iter().map(|one| &one.site)), self.merger(all));
         let has = |is: &dyn Fn(&Repetition) -> bool| all.iter().any(|one| is(&one.how));
-        let has_other = has(&|how| matches!(how, Repetition::Sweeper(_) | Repetition::Resend(_)));
+        let has_other = has(&|how| matches!(how, Repetition::OtherNode(_) | Repetition::Resend(_)));
         let is_own = write.as_ref() == Some(node) && !is_stubborn && !has_other && merger.is_none();
         if let Some(ids) = ids.as_ref().ok().filter(|_| is_own)
             && (self.add_key(node, all[0].key_header.as_deref(), ids) || self.upsert(node, ids))
@@ -136,7 +140,7 @@ impl Planner<'_> {
             text.into_iter()
                 .for_each(|(node, text)| self.step(node, "no-retry", text));
         }
-        let runs_again = has_resend || has(&|how| matches!(how, Repetition::SecondRun | Repetition::Sweeper(_)));
+        let runs_again = has_resend || has(&|how| matches!(how, Repetition::SecondRun | Repetition::OtherNode(_)));
         match (ids, merger) {
             (_, Some(merger)) if runs_again => self.notes.push(format!(
                 "\"{}\" gets no claim, because \"{}\" makes one item of several rows, and a claim on one row would swallow the others. \
@@ -149,10 +153,10 @@ impl Planner<'_> {
             _ => {}
         }
         for one in all {
-            if let Repetition::Sweeper(sweeper) = &one.how {
-                let ids = self.ids([sweeper].into_iter());
+            if let Repetition::OtherNode(other) = &one.how {
+                let ids = self.ids([other].into_iter());
                 ids.into_iter()
-                    .for_each(|ids| self.claim(&sweeper.node, node, ids, false));
+                    .for_each(|ids| self.claim(&other.node, node, ids, false));
             }
         }
         Ok(())
@@ -279,14 +283,31 @@ impl Planner<'_> {
         true
     }
 
-    fn claim(&mut self, write: &str, job: &str, ids: EventIds, has_resend: bool) {
+    fn has_claim(&self, write: &str) -> bool {
         let flow = self.guards.flow;
-        let has_claim = flow
-            .before(write)
-            .into_iter()
-            .filter_map(|node| flow.node(node))
-            .any(is_route);
-        if has_claim || self.claims.iter().any(|claim| claim.write == write) {
+        let mut before = flow.before(write).into_iter().filter_map(|node| flow.node(node));
+        before.any(is_route) || self.claims.iter().any(|claim| claim.write == write)
+    }
+
+    /// Lets a node's failure go to review. It may be repeated, so its claim stops no other execution and needs no id.
+    fn review_failures(&mut self, write: &str) {
+        // Record follows only one output, and a later drill may name a node that a repair has added.
+        let node = self.guards.flow.node(write);
+        if node.is_none_or(|node| is_fork(node) || is_claim_node(node)) || self.has_claim(write) {
+            return;
+        }
+        let text = "has a claim for each execution, so that a failure goes to review. Its work was lost unnoticed";
+        self.step(write, "claim", text.to_owned());
+        self.claims.push(Claim {
+            write: write.to_owned(),
+            job: write.to_owned(),
+            jobs: Jobs::Executions,
+            has_resend: false,
+        });
+    }
+
+    fn claim(&mut self, write: &str, job: &str, ids: EventIds, has_resend: bool) {
+        if self.has_claim(write) {
             return;
         }
         if let Some(text) = retries::turn_off(&mut self.canvas, write) {

@@ -6,8 +6,10 @@ use super::canvas::{Canvas, STEP, elements, field, node};
 use super::claim::{Claim, Jobs, inputs, must_stop, object, own_workflow, switch};
 use super::expressions::literal;
 use super::logic::{self, ROW};
+use super::old_http_tool;
 use crate::n8n::claims::{FIELD, is_tool_caller};
 use crate::n8n::flow::{kind, list, name, short_kind};
+use crate::n8n::node_type::NodeTypes;
 use crate::n8n::plan::{Library, calls_workflow};
 
 /// What an expression can read only where its tool stands.
@@ -54,18 +56,26 @@ impl MovedTool {
         let file = &library.flow(workflow).original;
         let find = |wanted: &str| list(&file["nodes"]).find(|node| node["name"] == wanted);
         let own = find(tool).unwrap_or(&Value::Null);
-        let mut users = list(&file["connections"][tool]["ai_tool"][0]).filter_map(|end| find(end["node"].as_str()?));
+        let users: Vec<_> = list(&file["connections"][tool]["ai_tool"][0])
+            .filter_map(|end| find(end["node"].as_str()?))
+            .collect();
         let parameters = &own["parameters"];
         if is_tool_caller(own) {
             return Err("it has one already");
-        } else if users.any(|user| short_kind(user) == "mcpTrigger") {
+        } else if users.iter().any(|user| short_kind(user) == "mcpTrigger") {
             return Err(
                 "each call of an MCP client is an execution of its own. Let the client send an id, and claim that",
             );
         } else if parameters["operation"] == "sendAndWait" {
             return Err("it waits for a person");
-        } else if short_kind(own) == "toolHttpRequest" || parameters["optimizeResponse"] == true {
-            return Err("only an HTTP Request Tool of the current kind and without Optimize Response can have one");
+        } else if parameters["optimizeResponse"] == true {
+            return Err("it has Optimize Response, which only a tool can have. Turn that off");
+        } else if users.iter().any(|user| takes_only_text(&library.types, user)) && !has_loose_fields(own) {
+            return Err(
+                "its agent is of an older kind, which cannot call a tool with several arguments. Make it a Tools Agent",
+            );
+        } else if short_kind(own) == "toolHttpRequest" {
+            return Self::of_old_http_tool(own);
         } else if calls_workflow(own) {
             return Ok(Self::of_workflow(own));
         } else if must_stop(own) {
@@ -87,6 +97,31 @@ impl MovedTool {
         let is_usual = take("descriptionType").is_some_and(|kind| kind == "auto");
         let description = take("toolDescription").filter(|text| !is_usual && *text != "");
         let values = take_values(&mut write["parameters"]);
+        Self::with_caller(
+            own,
+            write,
+            description.unwrap_or_else(|| json!(usual_description)),
+            values,
+        )
+    }
+
+    fn of_old_http_tool(own: &Value) -> Result<Self, &'static str> {
+        let mut write = without_settings(own);
+        let description = write["parameters"]
+            .as_object_mut()
+            .and_then(|all| all.shift_remove("toolDescription"));
+        old_http_tool::check(&write["parameters"])?;
+        let mut values = take_values(&mut write["parameters"]);
+        old_http_tool::translate(&mut write, &mut values)?;
+        Ok(Self::with_caller(
+            own,
+            write,
+            description.unwrap_or_else(|| json!("")),
+            values,
+        ))
+    }
+
+    fn with_caller(own: &Value, write: Value, description: Value, values: Map<String, Value>) -> Self {
         let mut caller = without_settings(own);
         for moved in ["credentials", "webhookId"] {
             caller.as_object_mut().map(|node| node.shift_remove(moved));
@@ -94,9 +129,9 @@ impl MovedTool {
         caller["type"] = json!("@n8n/n8n-nodes-langchain.toolWorkflow");
         caller["typeVersion"] = json!(2.2);
         caller["parameters"] = json!({
-            "description": description.unwrap_or_else(|| json!(usual_description)),
-            "workflowId": own_workflow(), "workflowInputs": inputs(&call_fields(own, Some(values))),
+            "description": null, "workflowId": own_workflow(), "workflowInputs": inputs(&call_fields(own, Some(values))),
         });
+        caller["parameters"]["description"] = description;
         Self {
             tool: name(own).to_owned(),
             caller,
@@ -125,7 +160,7 @@ impl MovedTool {
             _ => own_workflow()["value"].clone(),
         };
         let mut loose_fields = None;
-        if own["typeVersion"].as_f64() < Some(2.0) {
+        if has_loose_fields(own) {
             let names =
                 list(&parameters["fields"]["values"]).map(|field| name(field).split('.').next().unwrap_or_default());
             loose_fields = Some(names.chain(["query"]).map(str::to_owned).collect());
@@ -148,6 +183,21 @@ impl MovedTool {
             is_single: false,
         }
     }
+}
+
+/// Returns whether a tool calls a workflow with the model's text and fields of its own, and not with typed inputs.
+fn has_loose_fields(tool: &Value) -> bool {
+    calls_workflow(tool) && tool["typeVersion"].as_f64() < Some(2.0)
+}
+
+/// Returns whether an agent gives each tool one text.
+fn takes_only_text(types: &NodeTypes, agent: &Value) -> bool {
+    let kind = types.text(agent, "agent");
+    short_kind(agent) == "agent"
+        && matches!(
+            kind.as_str(),
+            "conversationalAgent" | "reActAgent" | "planAndExecuteAgent"
+        )
 }
 
 /// Returns a tool without the settings that would retry its write, or hide its failure from the claim.
