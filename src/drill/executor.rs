@@ -224,9 +224,10 @@ impl Execution<'_> {
     /// Leaves no rule behind, and after an interruption no process either.
     async fn finish(mut self, result: Result<(), Interruption>) -> Result<Run, DrillError> {
         self.trees.retain(|tree| result.is_ok() && tree.is_running());
-        self.run.is_reported_by_n8n = self.session.options.insight().is_some_and(|insight| {
-            insight.has_sweeper_alerted(&self.run.id) || insight.has_failed_on_its_own(&self.run.id)
-        });
+        if let Some(insight) = self.session.options.insight() {
+            self.run.sweeper_alerted = insight.has_sweeper_alerted(&self.run.id);
+            self.run.has_detached_failure = insight.has_detached_failure(&self.run.id);
+        }
         self.run.left_processes = !self.trees.is_empty();
         self.session.keep_until_end(self.trees);
         let disarmed = self.faults.disarm().await;

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::cause::{Cause, cause};
 use super::doubt::Doubt;
 use super::outcome::{DrillOutcome, ScenarioResult};
-use super::scenario::Redelivery;
 use super::verdict::{Duplicate, Loss};
 use crate::n8n::{Insight, RepeatedWrite, Repetition, Site};
 
@@ -68,15 +67,6 @@ fn repeated_write(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &D
     let times = (first.arrived?, repeat.arrived?);
     let is_same_try = run.try_number(first.id) == run.try_number(repeat.id) && result.name.call.is_some();
     let retrying = insight.retrying_node(times.0, times.1).filter(|_| is_same_try);
-    // A second execution may take another way than the first, and do the same there.
-    let is_alternative = |other: &Site| {
-        let is_alone = !matches!(
-            result.name.scenario.redelivery,
-            Redelivery::Concurrent | Redelivery::WhileHeld
-        );
-        let mut usual = (0..outcome.baseline.calls.len()).filter_map(|call| site_of(outcome, call));
-        is_alone && !is_same_try && usual.all(|one| one.node != other.node)
-    };
     let how = match (cause(outcome, result, duplicate), retrying) {
         (Cause::InBaseline | Cause::Fallback, _) => return None,
         (Cause::ModelRetry, _) => match insight.tool_called_again(times.0, times.1) {
@@ -84,14 +74,13 @@ fn repeated_write(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &D
             None => Repetition::Retry(Insight::own_name(retrying?)?),
         },
         (Cause::Sweeper, _) if let Some(other) = insight.site_at(times.1).filter(|other| *other != site) => {
-            Repetition::OtherNode(other)
+            Repetition::Sweeper(other)
         }
         (_, Some(node)) => Repetition::Retry(Insight::own_name(node)?),
         _ if is_same_try => match insight.site_at(times.1)? {
             other if other == site => Repetition::Loop,
             other => Repetition::Resend(other.node),
         },
-        _ if let Some(other) = insight.site_at(times.1).filter(is_alternative) => Repetition::OtherNode(other),
         _ => Repetition::SecondRun,
     };
     let place = repeat

@@ -26,8 +26,10 @@ pub(super) struct Run {
     pub(super) killed_after: Option<u64>,
     /// The last request before the next tick or the second sweep of an n8n workflow. What follows is partly meant to repeat.
     pub(super) recurs_after: Option<u64>,
-    /// Whether an n8n execution that no sender waits for has told a person by its failure.
-    pub(super) is_reported_by_n8n: bool,
+    /// Whether the sweeper of an n8n workflow asked for a person.
+    pub(super) sweeper_alerted: bool,
+    /// Whether a sub-workflow failed while no caller waited for it.
+    pub(super) has_detached_failure: bool,
     /// Whether the client still waited at the end of a hold.
     pub(super) client_waited: bool,
     /// Whether a held call was still open after the command that the drill ran was killed.

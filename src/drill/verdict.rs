@@ -125,8 +125,10 @@ pub(super) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judge
         .iter()
         .any(|extra| extra.change.category == Category::Message);
     let is_done_before = run.has_try(TryReason::AfterSuccess) && judgement.missing.is_empty();
+    let is_new_failure = run.has_detached_failure && !baseline.run.has_detached_failure;
     judgement.is_reported = is_alerted
-        || run.is_reported_by_n8n
+        || run.sweeper_alerted
+        || is_new_failure
         || (run.final_error().is_some() && !is_done_before)
         || gave_up(baseline, run);
     judgement.loss = match rejected_call(baseline, run) {

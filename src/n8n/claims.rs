@@ -36,6 +36,15 @@ pub(super) fn is_tool_caller(node: &Value) -> bool {
     short_kind(node) == "toolWorkflow" && node["parameters"].to_string().contains("step: 'tool'")
 }
 
+/// Returns whether a node does the work of such a tool. Only that tool's calls lead there.
+pub(super) fn is_moved_tool(flow: &Flow, node: &str) -> bool {
+    let before = flow.before(node).into_iter().flat_map(|route| flow.before(route));
+    let mut claims = before
+        .filter_map(|claim| flow.node(claim))
+        .filter(|claim| is_claim(claim));
+    claims.any(|claim| claim["parameters"].to_string().contains("isTool: true"))
+}
+
 /// Returns whether a node records the outcome of a write.
 pub(super) fn is_record(node: &Value) -> bool {
     is_step(node, "record")

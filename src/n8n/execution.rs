@@ -34,7 +34,7 @@ pub(super) struct Execution {
     /// The items of the added nodes, by the rest of their names.
     pub(super) added: BTreeMap<String, Vec<Value>>,
     pub(super) status: String,
-    /// Whether another execution has started it and does not wait for it.
+    /// Whether a node has started it and does not wait for it.
     pub(super) is_detached: bool,
     pub(super) runs: Vec<NodeRun>,
     /// How many items each node gave, by output, the last time that it ran.
@@ -90,7 +90,7 @@ impl Execution {
         let data = answer["data"].as_str().and_then(|data| serde_json::from_str(data).ok());
         let flat = Flat(data.unwrap_or_default());
         let Some(root) = flat.0.first() else { return execution };
-        execution.is_detached = flat.get(root, "parentExecution")["shouldResume"] == false;
+        execution.is_detached = flat.get(root, "parentExecution")["shouldResume"] == false && answer["mode"] != "error";
         let result = flat.get(root, "resultData");
         for (node, runs) in flat.get(result, "runData").as_object().into_iter().flatten() {
             for run in flat.items(flat.resolve(runs)) {

@@ -193,7 +193,7 @@ impl Insight {
     }
 
     /// Returns whether a sub-workflow has failed in a run while no caller waited for it. n8n then runs its error workflow, as for any other.
-    pub(crate) fn has_failed_on_its_own(&self, run: &str) -> bool {
+    pub(crate) fn has_detached_failure(&self, run: &str) -> bool {
         let is_it = |one: &Execution| one.is_detached && matches!(one.status.as_str(), "error" | "crashed");
         self.history().get(run).is_some_and(|all| all.iter().any(is_it))
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::change::Change;
-use super::claims::{is_claims_sweeper, only_keeps_claims, shorten_age_limit};
+use super::claims::{is_claims_sweeper, is_moved_tool, only_keeps_claims, shorten_age_limit};
 use super::copy::shorten_waits;
 use super::credentials::needs_server;
 use super::files::GivenWorkflow;
@@ -155,7 +155,8 @@ impl Library {
         };
         let assumed = entry(workflow).filter(|(_, trigger)| {
             let flow = self.flow(workflow);
-            self.given[workflow].source.mends && !flow.leads(trigger, name(node)) && !only_keeps_claims(flow, trigger)
+            let would_recur = flow.leads(trigger, name(node)) && !is_moved_tool(flow, name(node));
+            self.given[workflow].source.mends && !would_recur && !only_keeps_claims(flow, trigger)
         });
         known.map(|place| (place, false)).or(assumed.map(|place| (place, true)))
     }

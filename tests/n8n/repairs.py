@@ -179,12 +179,6 @@ class Repairs(Verdicts):
         expect("result and output", (report["result"], output.exists()), ("no-repair", False))
         expect_in("the reason", "Make it a Tools Agent", str(report["notes"]))
 
-    def other_way(self):
-        """two nodes share a job if a second execution sends the same by the other one"""
-        _, output = self.repaired(REPAIRS / "other-way.json", *QUICK)
-        nodes = {node["name"]: node for node in json.loads(output.read_text())["nodes"]}
-        expect_in("the job of the second node", "write: 'First receipt'", str(nodes["Claim Later receipt"]))
-
     def doubts(self):
         """a repeat that may be a duplicate gets a claim, and a failure that nobody would notice goes to review"""
         report, _ = self.repaired(REPAIRS / "doubts.json", *QUICK)
@@ -260,7 +254,6 @@ def main():
         "no_waiting",
         "old_http_tools",
         "older_agent",
-        "other_way",
         "doubts",
         "digest",
         "resend",

@@ -116,7 +116,7 @@ pub(super) fn by_trigger<'p>(
     let needs_id = |one: &RepeatedWrite| {
         matches!(
             one.how,
-            Repetition::SecondRun | Repetition::OtherNode(_) | Repetition::Resend(_)
+            Repetition::SecondRun | Repetition::Sweeper(_) | Repetition::Resend(_)
         )
     };
     let is_unclear = |one: &RepeatedWrite| {

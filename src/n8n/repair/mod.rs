@@ -69,8 +69,8 @@ pub(crate) enum Repetition {
     Tool(String),
     /// Another execution makes the call again.
     SecondRun,
-    /// A sweeper or a second execution makes the call again, with this other node.
-    OtherNode(Site),
+    /// A sweeper makes the call again, with a node of its own.
+    Sweeper(Site),
 }
 
 /// What the user has chosen.

@@ -22,6 +22,21 @@ enum Piece<'t> {
     Placeholder(&'t str),
 }
 
+/// A place in a parameter where a value goes.
+struct Slot {
+    /// As JavaScript.
+    value: String,
+    kind: Kind,
+    is_quoted: bool,
+}
+
+/// An expression, or a placeholder with or without a type.
+enum Kind {
+    Expression,
+    Typed,
+    Untyped,
+}
+
 fn is_name(name: &str) -> bool {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
     (1..=64).contains(&name.len()) && name.chars().all(is_allowed)
@@ -48,7 +63,13 @@ fn pieces(parameter: &str) -> Vec<Piece<'_>> {
     all
 }
 
-/// Fails if an expression may make a placeholder, which only the old tool would fill.
+fn has_expression(parameter: &str) -> bool {
+    pieces(parameter)
+        .iter()
+        .any(|piece| matches!(piece, Piece::Expression(_)))
+}
+
+/// Fails at an expression that only the old tool can have.
 pub(super) fn check(parameter: &Value) -> Result<(), &'static str> {
     let has_placeholder = |piece: &Piece<'_>| {
         let Piece::Expression(code) = piece else { return false };
@@ -58,6 +79,14 @@ pub(super) fn check(parameter: &Value) -> Result<(), &'static str> {
     match parameter {
         Value::String(text) if pieces(text).iter().any(has_placeholder) => {
             Err("it has a placeholder inside an expression. Use the current HTTP Request Tool")
+        }
+        Value::Object(fields)
+            if fields
+                .get("description")
+                .and_then(Value::as_str)
+                .is_some_and(has_expression) =>
+        {
+            Err("the description of a placeholder has an expression. Move that to the tool's description")
         }
         Value::Array(items) => items.iter().try_for_each(check),
         Value::Object(fields) => fields.values().try_for_each(check),
@@ -103,15 +132,15 @@ impl Arguments<'_> {
         format!("{{\n{}    }}", self.used.iter().map(line).collect::<String>())
     }
 
-    /// Puts an expression in the place of each placeholder. `code` gets its JavaScript and name, and whether it stands in quotes.
-    fn fill(&mut self, parameter: &str, code: impl Fn(&Self, String, &str, bool) -> String) -> String {
+    /// Writes a parameter anew. `code` gives the JavaScript for each value in it.
+    fn fill(&mut self, parameter: &str, code: impl Fn(Slot) -> String) -> String {
         let all = pieces(parameter);
-        if !all.iter().any(|piece| matches!(piece, Piece::Placeholder(_))) {
+        if all.iter().all(|piece| matches!(piece, Piece::Text(_))) {
             return parameter.to_owned();
         }
         let (mut filled, mut is_quoted, mut is_escaped) = ("=".to_owned(), false, false);
         for piece in all {
-            match piece {
+            let (value, kind) = match piece {
                 Piece::Text(text) => {
                     is_quoted ^= text == "\"" && !is_escaped;
                     is_escaped = text == "\\" && !is_escaped;
@@ -121,44 +150,71 @@ impl Arguments<'_> {
                     } else {
                         text
                     };
+                    continue;
                 }
-                Piece::Expression(text) => filled += text,
-                Piece::Placeholder(name) => {
-                    let (value, brace) = (self.read(name), if filled.ends_with('{') { "{ '{' }}" } else { "" });
-                    filled.extend([brace, "{{ ", &code(self, value, name, is_quoted), " }}"]);
-                }
-            }
+                Piece::Expression(text) => (
+                    text[2..text.len() - 2].trim().trim_end_matches(';').to_owned(),
+                    Kind::Expression,
+                ),
+                Piece::Placeholder(name) if self.kind(name).is_some() => (self.read(name), Kind::Typed),
+                Piece::Placeholder(name) => (self.read(name), Kind::Untyped),
+            };
+            let brace = if filled.ends_with('{') { "{ '{' }}" } else { "" };
+            filled.extend([brace, "{{ ", &code(Slot { value, kind, is_quoted }), " }}"]);
         }
         filled
     }
 
+    fn url(&mut self, parameter: &str) -> String {
+        self.fill(parameter, |Slot { value, kind, .. }| match kind {
+            Kind::Expression => value,
+            _ => format!(r#"encodeURI(String({value}).replace(/^['"]+|['"]+$/g, ''))"#),
+        })
+    }
+
     fn json(&mut self, parameter: &str) -> Result<String, &'static str> {
-        let sample = |piece: &Piece<'_>| {
+        let sample = |piece: Piece<'_>| {
             if let Piece::Text(text) = piece {
-                (*text).to_owned()
+                text.to_owned()
             } else {
                 "0".to_owned()
             }
         };
-        let all = pieces(parameter);
-        let has_expression = all.iter().any(|piece| matches!(piece, Piece::Expression(_)));
-        if !has_expression && serde_json::from_str::<Value>(&all.iter().map(sample).collect::<String>()).is_err() {
+        if serde_json::from_str::<Value>(&pieces(parameter).into_iter().map(sample).collect::<String>()).is_err() {
             return Err("its JSON is not valid, which only this old tool forgives. Correct it");
         }
-        Ok(self.fill(parameter, |arguments, value, name, is_quoted| match arguments.kind(name) {
-            _ if is_quoted => format!("JSON.stringify(typeof {value} === 'object' ? JSON.stringify({value}) : String({value})).slice(1, -1)"),
-            Some(_) => format!("JSON.stringify({value})"),
-            // The old tool pastes a text of no type, so that the model may give a number or a list.
-            None => format!("(text => {{ try {{ JSON.parse(text); return text; }} catch (error) {{ return JSON.stringify(text); }} }})({value})"),
+        // The old tool pastes each value, and then repairs the JSON if it must.
+        Ok(self.fill(parameter, |Slot { value, kind, is_quoted }| match (kind, is_quoted) {
+            (Kind::Typed, false) => format!("JSON.stringify({value})"),
+            (Kind::Expression, false) => value,
+            (Kind::Untyped, false) => format!(
+                "(text => {{ try {{ JSON.parse(text); return text; }} catch (error) {{ return JSON.stringify(text); }} }})({value})"
+            ),
+            (_, true) => format!(
+                "(text => {{ try {{ JSON.parse(`\"${{text}}\"`); return text; }} \
+                 catch (error) {{ return JSON.stringify(String(text)).slice(1, -1); }} }})(({value}) ?? '')"
+            ),
         }))
     }
 
-    fn fields(&mut self, fields: &Value) -> Result<Vec<Value>, &'static str> {
+    fn fields(&mut self, fields: &Value, part: &str) -> Result<Vec<Value>, &'static str> {
         let mut all = Vec::new();
         for field in list(fields) {
+            let given = text(&field["value"]);
             let value = match field["valueProvider"].as_str().unwrap_or("modelRequired") {
-                "fieldValue" if text(&field["value"]).is_empty() => continue,
-                "fieldValue" => self.fill(&text(&field["value"]), |_, value, _, _| format!("String({value})")),
+                _ if part == "Body" && name(field).contains(['.', '[']) => {
+                    return Err("an HTTP Request would nest its field with a dot or a bracket. Give the body as JSON");
+                }
+                "fieldValue" if given.is_empty() => continue,
+                "fieldValue" => {
+                    let is_whole = pieces(&given).len() == 1;
+                    self.fill(&given, |Slot { value, kind, .. }| match kind {
+                        // The old tool leaves an empty field out.
+                        Kind::Expression if is_whole => format!("({value}) || undefined"),
+                        Kind::Expression => value,
+                        _ => format!("String({value})"),
+                    })
+                }
                 "modelRequired" if is_name(name(field)) => format!("={{{{ {} }}}}", self.read(name(field))),
                 _ => {
                     return Err(
@@ -185,7 +241,7 @@ pub(super) fn translate(tool: &mut Value, values: &mut Map<String, Value>) -> Re
             new[same] = value.clone();
         }
     }
-    new["url"] = json!(arguments.fill(&text(&old["url"]), |_, value, _, _| format!("encodeURI({value})")));
+    new["url"] = json!(arguments.url(&text(&old["url"])));
     for (part, fields) in PARTS {
         let [send, specify, json] = ["send", "specify", "json"].map(|word| format!("{word}{part}"));
         if old[&send] != true {
@@ -194,7 +250,8 @@ pub(super) fn translate(tool: &mut Value, values: &mut Map<String, Value>) -> Re
         new[send] = json!(true);
         match old[&specify].as_str().unwrap_or("keypair") {
             "keypair" => {
-                new[fields] = json!({"parameters": arguments.fields(&old[format!("parameters{part}")]["values"])?});
+                new[fields] =
+                    json!({"parameters": arguments.fields(&old[format!("parameters{part}")]["values"], part)?});
             }
             "json" => {
                 new[specify] = json!("json");
@@ -230,17 +287,22 @@ mod tests {
         let definitions = json!([{"name": "{id}", "description": "the\nuser's id"}, {"name": "n", "type": "number"}]);
         let (new, asked) = translated(&json!({
             "url": "https://a.example/{id}", "placeholderDefinitions": {"values": definitions},
-            "sendQuery": true, "parametersQuery": {"values": [{"name": "n"}, {"name": "none", "valueProvider": "fieldValue"}]},
+            "sendQuery": true, "parametersQuery": {"values": [{"name": "n"}, {"name": "none", "valueProvider": "fieldValue"},
+                {"name": "may", "valueProvider": "fieldValue", "value": "={{ $json.may }}"}]},
             "sendBody": true, "specifyBody": "json", "jsonBody": r#"={"a\"": {n}, "ö": "{{ $json.b }} {id}"}"#,
         }))
         .unwrap();
-        assert_eq!(new["url"], "=https://a.example/{{ encodeURI($json.from_model['id']) }}");
-        let query = json!([{"name": "n", "value": "={{ $json.from_model['n'] }}"}]);
+        let url = new["url"].as_str().unwrap();
+        assert!(
+            url.starts_with("=https://a.example/{{ encodeURI(String($json.from_model['id'])"),
+            "{url}"
+        );
+        let query = json!([{"name": "n", "value": "={{ $json.from_model['n'] }}"}, {"name": "may", "value": "={{ ($json.may) || undefined }}"}]);
         assert_eq!(new["queryParameters"]["parameters"], query);
         let body = new["jsonBody"].as_str().unwrap();
-        let start = r#"={"a\"": {{ JSON.stringify($json.from_model['n']) }}, "ö": "{{ $json.b }} {{ JSON.stringify("#;
+        let start = r#"={"a\"": {{ JSON.stringify($json.from_model['n']) }}, "ö": "{{ (text => "#;
         assert!(
-            body.starts_with(start) && body.ends_with(".slice(1, -1) }}\"}"),
+            body.starts_with(start) && body.contains("(($json.b) ?? '') }} {{ (text"),
             "{body}"
         );
         let wanted =
@@ -252,6 +314,11 @@ mod tests {
     fn what_a_request_would_do_otherwise_is_refused() {
         for (body, why) in [
             (json!({"specifyBody": "model"}), "all fields"),
+            (json!({"parametersBody": {"values": [{"name": "a.b"}]}}), "nest"),
+            (
+                json!({"placeholderDefinitions": {"values": [{"description": "=after {{ $now }}"}]}}),
+                "description",
+            ),
             (json!({"specifyBody": "json", "jsonBody": "{a: {b},}"}), "not valid"),
             (
                 json!({"specifyBody": "json", "jsonBody": "={{ ['{b}'] }}"}),

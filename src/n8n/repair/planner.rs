@@ -110,7 +110,7 @@ impl Planner<'_> {
         let Site { node, write, .. } = &all[0].site;
         let (ids, merger) = (self.ids(all.iter().map(|one| &one.site)), self.merger(all));
         let has = |is: &dyn Fn(&Repetition) -> bool| all.iter().any(|one| is(&one.how));
-        let has_other = has(&|how| matches!(how, Repetition::OtherNode(_) | Repetition::Resend(_)));
+        let has_other = has(&|how| matches!(how, Repetition::Sweeper(_) | Repetition::Resend(_)));
         let is_own = write.as_ref() == Some(node) && !is_stubborn && !has_other && merger.is_none();
         if let Some(ids) = ids.as_ref().ok().filter(|_| is_own)
             && (self.add_key(node, all[0].key_header.as_deref(), ids) || self.upsert(node, ids))
@@ -140,7 +140,7 @@ impl Planner<'_> {
             text.into_iter()
                 .for_each(|(node, text)| self.step(node, "no-retry", text));
         }
-        let runs_again = has_resend || has(&|how| matches!(how, Repetition::SecondRun | Repetition::OtherNode(_)));
+        let runs_again = has_resend || has(&|how| matches!(how, Repetition::SecondRun | Repetition::Sweeper(_)));
         match (ids, merger) {
             (_, Some(merger)) if runs_again => self.notes.push(format!(
                 "\"{}\" gets no claim, because \"{}\" makes one item of several rows, and a claim on one row would swallow the others. \
@@ -153,10 +153,10 @@ impl Planner<'_> {
             _ => {}
         }
         for one in all {
-            if let Repetition::OtherNode(other) = &one.how {
-                let ids = self.ids([other].into_iter());
+            if let Repetition::Sweeper(sweeper) = &one.how {
+                let ids = self.ids([sweeper].into_iter());
                 ids.into_iter()
-                    .for_each(|ids| self.claim(&other.node, node, ids, false));
+                    .for_each(|ids| self.claim(&sweeper.node, node, ids, false));
             }
         }
         Ok(())
