@@ -42,8 +42,8 @@ pub(super) struct Record {
     runs: Vec<RecordedRun>,
     /// The requests by id, each with its run.
     requests: BTreeMap<u64, (Option<usize>, Arc<Request>)>,
-    /// The ids of created objects, with the run that created them.
-    objects: HashMap<String, usize>,
+    /// The ids of created objects, with the run and the request that created them. A name that several runs create shows none of them.
+    objects: HashMap<String, Option<(usize, u64)>>,
     /// The open holds by id: the request, the rule, and whether a run has taken it.
     holds: BTreeMap<String, (u64, String, bool)>,
     /// The requests whose client disconnected during a hold.
@@ -274,9 +274,12 @@ impl Record {
             return;
         };
         self.revision = revision;
-        let Some(request) = Request::read(event).map(Arc::new) else {
-            return;
-        };
+        if let Some(request) = Request::read(event) {
+            self.add(Arc::new(request));
+        }
+    }
+
+    fn add(&mut self, request: Arc<Request>) {
         let before = self.requests.get(&request.id).and_then(|(owner, _)| *owner);
         let owner = self.owner(&request, before);
         if let Some(before) = before {
@@ -285,8 +288,11 @@ impl Record {
         if let Some(run) = owner {
             self.runs[run].requests.insert(request.id);
             if self.runs[run].is_active || !self.runs[run].is_baseline {
-                self.objects
-                    .extend(created_ids(&request).map(|id| (id.to_owned(), run)));
+                for id in created_ids(&request) {
+                    let creator = self.objects.entry(id.to_owned()).or_insert(Some((run, request.id)));
+                    let is_only = creator.is_some_and(|(first, by)| first == run || by == request.id);
+                    *creator = is_only.then_some((run, request.id));
+                }
             }
         }
         self.requests.insert(request.id, (owner, request));
@@ -297,7 +303,7 @@ impl Record {
         let by_object = || {
             let mut words = request.texts().flat_map(|text| text.split(|c| !is_id_character(c)));
             let is_usable = |run: &usize| self.runs[*run].is_active || !self.runs[*run].is_baseline;
-            words.find_map(|word| self.objects.get(word).copied().filter(is_usable))
+            words.find_map(|word| Some((*self.objects.get(word)?)?.0).filter(is_usable))
         };
         let text = request.texts().collect::<Vec<_>>().join("\n");
         let shown: Vec<_> = (0..self.runs.len())
@@ -353,5 +359,46 @@ impl Record {
         if active.len() > 1 && request.outcome == Some(Outcome::Accepted) && request.wrote() {
             active.into_iter().for_each(|run| self.runs[run].is_ambiguous = true);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::{Record, Request};
+    use crate::ledger::summary::{Action, Change, Summary};
+
+    fn request(id: u64, action: Action, object: &str) -> Arc<Request> {
+        let change = Change {
+            id: object.to_owned(),
+            action,
+            ..Change::default()
+        };
+        let fields = [("name".to_owned(), object.to_owned())].into_iter().collect();
+        let summary = Summary {
+            changes: vec![change],
+            fields,
+            ..Summary::default()
+        };
+        Arc::new(Request {
+            id,
+            summary,
+            ..Request::default()
+        })
+    }
+
+    #[test]
+    fn an_object_shows_its_run_unless_each_run_creates_it() {
+        let mut record = Record::default();
+        for (id, is_baseline) in [(1, true), (2, false), (3, false)] {
+            let run = record.begin(&format!("31000000{id}"), is_baseline);
+            record.add(request(id * 10, Action::Created, "the-same-collection"));
+            record.add(request(id * 10 + 1, Action::Created, &format!("a-new-customer-{id}")));
+            record.set_active(run, false);
+        }
+        record.add(request(40, Action::Changed, "a-new-customer-2"));
+        let ids = |run| record.requests(run).map(|request| request.id).collect::<Vec<_>>();
+        assert_eq!([ids(0), ids(1), ids(2)], [vec![10, 11], vec![20, 21, 40], vec![30, 31]]);
     }
 }
