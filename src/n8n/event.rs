@@ -20,7 +20,7 @@ pub(super) fn item(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> Valu
 
 /// Returns the fields that forks, scripts and payments want in a node's item.
 pub(super) fn compared(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> Value {
-    let mut item = json!({});
+    let (mut item, ids) = (json!({}), id_paths(flow, name));
     for (fork, node) in flow.by_name().into_iter().filter(|(_, node)| is_fork(node)) {
         let Some(output) = output_towards(flow, fork, aims) else {
             continue;
@@ -28,7 +28,11 @@ pub(super) fn compared(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> 
         for wanted in wanted(node, output) {
             for reading in readings(&json!(wanted.text)) {
                 for path in paths_in(flow, fork, &reading, name) {
-                    put(&mut item, &path, wanted.value.clone());
+                    let varying = wanted
+                        .varying
+                        .as_ref()
+                        .filter(|_| ids.iter().any(|(id, _)| *id == path));
+                    put(&mut item, &path, varying.unwrap_or(&wanted.value).clone());
                 }
             }
         }
@@ -110,12 +114,22 @@ pub(super) fn complete(flow: &Flow, name: &str, mut item: Value, sample: Value) 
     for (path, hint) in all {
         put(&mut item, &path, value(&path, hint));
     }
+    // An id may be made of a whole object, such as a hash of the body.
+    for (path, _) in id_paths(flow, name) {
+        let place = path.iter().try_fold(&mut item, |place, step| match step {
+            Step::Field(name) => place.get_mut(name),
+            Step::Element => place.get_mut(0),
+        });
+        if let Some(Value::Object(fields)) = place.filter(|place| !place.to_string().contains("{run}")) {
+            fields.entry("id").or_insert(json!("{run}"));
+        }
+    }
     remove_absent(&mut item);
     item
 }
 
-/// Returns all that the workflow reads of a node's item.
-fn read_of(flow: &Flow, name: &str) -> Vec<(Vec<Step>, Hint)> {
+/// Returns what an `--id` reads of a node's item. It must differ between two events.
+fn id_paths(flow: &Flow, name: &str) -> Vec<(Vec<Step>, Hint)> {
     let mut all = Vec::new();
     for reading in readings(&flow.also_read) {
         // Without a node, it is the trigger's.
@@ -125,6 +139,12 @@ fn read_of(flow: &Flow, name: &str) -> Vec<(Vec<Step>, Hint)> {
             .map_or_else(|| flow.before(name).is_empty(), |node| node == name);
         all.extend(is_own.then_some((reading.path, reading.hint)));
     }
+    all
+}
+
+/// Returns all that the workflow reads of a node's item.
+fn read_of(flow: &Flow, name: &str) -> Vec<(Vec<Step>, Hint)> {
+    let mut all = id_paths(flow, name);
     for (reader, node) in flow.by_name().into_iter().filter(|(_, node)| !is_record(node)) {
         for reading in readings(&node["parameters"]) {
             all.extend(
@@ -208,6 +228,32 @@ mod tests {
             "lines": [{"id": "{run}", "name": "Ann", "text": "Text {run}"}],
         });
         assert_eq!(event, json!({"body": body, "headers": {}, "params": {}, "query": {}}));
+    }
+
+    #[test]
+    fn what_an_id_reads_differs_between_events() {
+        let rule = |field: &str, operation: &str| json!({"leftValue": format!("={{{{ $json.query.{field} }}}}"), "rightValue": "@x", "operator": {"operation": operation}});
+        let rules = [
+            rule("email", "contains"),
+            rule("ref", "startsWith"),
+            rule("other", "contains"),
+        ];
+        let nodes = [
+            ("Shop", "webhook", json!({})),
+            ("Known?", "if", json!({"conditions": {"conditions": rules}})),
+            ("Mail", "gmail", json!({})),
+        ];
+        let (mut flow, _) = crate::n8n::mending::tests::flow(&nodes, "Shop>Known? Known?>Mail");
+        flow.also_read = json!([
+            "$json.query.email + $json.query.ref",
+            "$json.body.toJsonString().hash('sha256')"
+        ]);
+        let event = item(&flow, "Shop", &|name| name == "Mail");
+        assert_eq!(
+            event["query"],
+            json!({"email": "{run}@x", "ref": "@x{run}", "other": "@x"})
+        );
+        assert_eq!(event["body"], json!({"id": "{run}"}));
     }
 
     #[test]

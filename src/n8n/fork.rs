@@ -13,6 +13,8 @@ pub(super) const ABSENT: &str = "{absent}";
 pub(super) struct Wanted {
     pub(super) text: String,
     pub(super) value: Value,
+    /// Another that does as well, and differs from run to run.
+    pub(super) varying: Option<Value>,
 }
 
 /// Returns whether a node only decides where items go.
@@ -154,7 +156,12 @@ fn one(left: &Value, operation: Option<&str>, right: &Value, holds: bool) -> Opt
         "notExists" => json!(ABSENT),
         _ => return None,
     };
-    Some(Wanted { text, value })
+    let varying = value.as_str().and_then(|part| match operation {
+        "contains" | "endsWith" => Some(json!(format!("{{run}}{part}"))),
+        "startsWith" => Some(json!(format!("{part}{{run}}"))),
+        _ => None,
+    });
+    Some(Wanted { text, value, varying })
 }
 
 #[cfg(test)]
