@@ -15,7 +15,7 @@ pub(super) fn literal(text: &str) -> String {
     format!("'{}'", escaped.replace("}}", "}\\x7d"))
 }
 
-/// Lets an expression or a script read another node in the place of one.
+/// Lets an expression or a script read the items of another node in the place of one. Its parameters are still read where they are.
 pub(super) fn with_reference(text: &str, old: &str, new: &str) -> String {
     let mut text = text.to_owned();
     for start in ["$(", "$node[", "$items(", "_("] {
@@ -30,7 +30,12 @@ pub(super) fn with_reference(text: &str, old: &str, new: &str) -> String {
             );
         }
     }
-    text.replace(&format!("$node.{old}."), &format!("$node[{}].", literal(new)))
+    let text = text.replace(&format!("$node.{old}."), &format!("$node[{}].", literal(new)));
+    let ends = [")", " )", "]", " ]"].into_iter();
+    let reads = ends.flat_map(|end| [".param", "?.param", "['param", "[\"param"].map(|read| format!("{end}{read}")));
+    reads.fold(text, |text, read| {
+        text.replace(&(literal(new) + &read), &(literal(old) + &read))
+    })
 }
 
 /// Puts an item in the place of each `$node[…]` that reads a node's item by position.
@@ -60,6 +65,13 @@ mod tests {
             with_reference(r"$('Ann\'s').item", "Ann's", "Record Ann's"),
             r"$('Record Ann\'s').item"
         );
+    }
+
+    #[test]
+    fn parameters_are_still_read_from_the_node_itself() {
+        let text = r#"$("Mail").params.to + $node['Mail']["parameter"].to + $node.Mail.parameter + $('Mail').item.json.params"#;
+        let wanted = r#"$('Mail').params.to + $node['Mail']["parameter"].to + $node['Mail'].parameter + $('New').item.json.params"#;
+        assert_eq!(with_reference(text, "Mail", "New"), wanted);
     }
 
     #[test]
