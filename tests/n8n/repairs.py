@@ -175,7 +175,7 @@ class Repairs(Verdicts):
         workflow["nodes"][1]["parameters"]["agent"] = "conversationalAgent"
         source = self.folder / "older-agent.json"
         source.write_text(json.dumps(workflow))
-        _, report, output = self.fix(source, "--only=no-answer")
+        _, report, output = self.fix(source, *QUICK)
         expect("result and output", (report["result"], output.exists()), ("no-repair", False))
         expect_in("the reason", "Make it a Tools Agent", str(report["notes"]))
 
