@@ -9,7 +9,7 @@ use super::bundle::Entry;
 use super::change::{Change, ChangeKind};
 use super::claims::{is_claim, is_claim_node, is_per_execution};
 use super::execution::Execution;
-use super::flow::{Flow, continues, name, service, text};
+use super::flow::{continues, name, service, text};
 use super::insight::{Insight, Node, quoted};
 use super::obstacles::root_of;
 use super::store::{is_unexplained, uses_server};
@@ -104,12 +104,7 @@ impl Insight {
                     .without_errors_from(&self.bundle.entries[0].node)
                     .contains(change.node.as_str());
             let has_run = is_missing || self.has_run(*at, &change.node) || member.flow.before(&change.node).is_empty();
-            // A forced fork has cut it off, so it guards nothing here.
-            let is_cut_off = || {
-                member.flow.before(&change.node).is_empty()
-                    && !Flow::new("", &member.flow.original).before(&change.node).is_empty()
-            };
-            has_run && ((is_guard && (is_missing || !is_cut_off())) || is_unknown || (is_replaced && is_write))
+            has_run && (is_guard || is_unknown || (is_replaced && is_write))
         };
         let replaced = self.changes().find(decides).map(|(_, change)| format!("{change}."));
         let waiting = || {
