@@ -1,4 +1,4 @@
-//! What a drill knows of its workflow: which node made a call, what follows a failure, and how the copy was set up.
+//! What a drill knows of its workflow: what its executions did, what follows a failure, and how the copy was set up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -10,12 +10,10 @@ use super::bundle::Bundle;
 use super::claims::{is_claim_node, stops_after_error, uses_claims};
 use super::copy::{RETRY_PAUSE, SHORT_TIMEOUT, Variant};
 use super::execution::Execution;
-use super::flow::{continues, kind, name, service, short_kind};
+use super::flow::{continues, kind, name, service};
 use super::node_type::asks_model;
 use super::plan::Origin;
-use super::repair::Site;
 use super::store::{is_unseen, keeps_history, uses_server};
-use super::workflow::NodeRole;
 use crate::terminal::printable;
 
 #[derive(Debug)]
@@ -80,77 +78,6 @@ impl Insight {
             .push(variant.clone());
     }
 
-    /// Returns all nodes that ran at a time: the one that made a call, its agent, and those that called its workflow.
-    pub(super) fn all_at(&self, time: OffsetDateTime) -> Vec<Node<'_>> {
-        let history = self.history();
-        let runs = history
-            .values()
-            .flatten()
-            .flat_map(|execution| execution.runs.iter().map(|run| (execution.member, run)));
-        let found: BTreeSet<_> = runs
-            .filter(|(_, run)| (run.from..=run.to).contains(&time))
-            .map(|(member, run)| (member, &run.node))
-            .collect();
-        let node = |(member, name): (usize, &String)| {
-            Some(Node {
-                member,
-                json: self.bundle.members[member].flow.node(name)?,
-            })
-        };
-        found.into_iter().filter_map(node).collect()
-    }
-
-    /// Returns whether one run of a node lasted from one time to another.
-    pub(super) fn ran_from_to(&self, node: Node<'_>, first: OffsetDateTime, last: OffsetDateTime) -> bool {
-        let history = self.history();
-        let mut runs = history
-            .values()
-            .flatten()
-            .filter(|execution| execution.member == node.member)
-            .flat_map(|execution| &execution.runs);
-        runs.any(|run| run.node == node.name() && run.from <= first && last <= run.to)
-    }
-
-    /// Returns the nodes that may have made the call of this time.
-    pub(crate) fn nodes_at(&self, time: OffsetDateTime) -> Vec<Node<'_>> {
-        let all = self.all_at(time);
-        let calls = |node: &Node<'_>| {
-            let member = &self.bundle.members[node.member];
-            let has_helper = member
-                .flow
-                .helpers(node.name())
-                .iter()
-                .any(|helper| all.iter().any(|other| other.name() == *helper));
-            !has_helper && !member.calls.contains_key(node.name()) && !member.pins.contains_key(node.name())
-        };
-        let mut found: Vec<_> = all.iter().copied().filter(calls).collect();
-        // Within one millisecond, a node that calls nothing may have ended or begun.
-        let is_write = |node: &Node<'_>| {
-            self.bundle.members[node.member]
-                .writes
-                .iter()
-                .any(|write| write == node.name())
-        };
-        if found.iter().any(is_write) {
-            found.retain(is_write);
-        }
-        found
-    }
-
-    pub(super) fn roles_at(&self, time: OffsetDateTime) -> Vec<NodeRole> {
-        // A model may call the sub-workflow of a node as its tool.
-        let is_tool = self
-            .all_at(time)
-            .iter()
-            .any(|node| self.bundle.members[node.member].flow.connections[node.name()]["ai_tool"].is_array());
-        let role = |node: Node<'_>| NodeRole {
-            name: node.name().to_owned(),
-            retries: node.json["retryOnFail"] == true,
-            is_tool,
-        };
-        self.nodes_at(time).into_iter().map(role).collect()
-    }
-
     /// Returns whether a clock starts the workflow again in any case.
     pub(crate) fn ticks(&self) -> bool {
         self.bundle.origin == Origin::Clock
@@ -196,94 +123,6 @@ impl Insight {
     pub(crate) fn has_detached_failure(&self, run: &str) -> bool {
         let is_it = |one: &Execution| one.is_detached && matches!(one.status.as_str(), "error" | "crashed");
         self.history().get(run).is_some_and(|all| all.iter().any(is_it))
-    }
-
-    /// Returns the name of a node if it is in the drilled workflow.
-    pub(crate) fn own_name(node: Node<'_>) -> Option<String> {
-        (node.member == 0).then(|| node.name().to_owned())
-    }
-
-    /// Returns where the drilled workflow makes the call of this time. That of a tool is its agent, because only the agent has items.
-    pub(crate) fn site_at(&self, time: OffsetDateTime) -> Option<Site> {
-        let (write, all, member) = (
-            *self.nodes_at(time).first()?,
-            self.all_at(time),
-            &self.bundle.members[0],
-        );
-        let is_tool =
-            |node: &Node<'_>| self.bundle.members[node.member].flow.connections[node.name()]["ai_tool"].is_array();
-        let callers = all
-            .iter()
-            .filter(|node| member.calls.contains_key(node.name()) && !is_claim_node(node.json));
-        let agents = all.iter().filter(|node| kind(node.json).contains("langchain"));
-        let places: Vec<_> = match all.iter().find(|node| is_tool(node)) {
-            // An agent of the third version pauses while its tool runs.
-            Some(tool) => agents.chain(callers).copied().chain(self.agent_of(*tool)).collect(),
-            None => [&write]
-                .into_iter()
-                .chain(callers)
-                .copied()
-                .chain(self.starter_of(write))
-                .collect(),
-        };
-        let places = places
-            .iter()
-            .filter(|node| node.member == 0 && !member.flow.before(node.name()).is_empty());
-        let site = |node: &Node<'_>| {
-            let mut entries = self.bundle.entries.iter();
-            let entry = entries.find(|entry| entry.member == 0 && member.flow.leads(&entry.node, node.name()))?;
-            Some(Site {
-                trigger: entry.node.clone(),
-                node: node.name().to_owned(),
-                write: Self::own_name(write).filter(|_| !all.iter().any(is_tool)),
-            })
-        };
-        { places }.find_map(site)
-    }
-
-    /// Returns the tool of the drilled workflow that made a call at one time, and was called anew for that of another. Of nested tools, it
-    /// is the outer one.
-    pub(crate) fn tool_called_again(&self, first: OffsetDateTime, repeat: OffsetDateTime) -> Option<String> {
-        let member = &self.bundle.members[0];
-        let is_it = |node: &Node<'_>| {
-            node.member == 0
-                && member.flow.connections[node.name()]["ai_tool"].is_array()
-                && !self.ran_from_to(*node, first, repeat)
-        };
-        let tools = self.all_at(first).into_iter().filter(is_it);
-        let outer = tools.max_by_key(|node| {
-            (
-                short_kind(node.json) != "agentTool",
-                member.calls.contains_key(node.name()),
-            )
-        });
-        outer.map(|node| node.name().to_owned())
-    }
-
-    /// Returns the node that starts the sub-workflow of a write and does not wait for it, if only one has done so.
-    fn starter_of(&self, write: Node<'_>) -> Option<Node<'_>> {
-        let member = &self.bundle.members[0];
-        let starts = |node: &&Value| {
-            node["parameters"]["options"]["waitForSubWorkflow"] == false
-                && member.calls.get(name(node)) == Some(&write.member)
-                && self.has_run(0, name(node))
-        };
-        let [json] = member.flow.nodes.iter().filter(starts).collect::<Vec<_>>()[..] else {
-            return None;
-        };
-        Some(Node { member: 0, json })
-    }
-
-    /// Returns the agent of a tool, if it has only one.
-    fn agent_of(&self, tool: Node<'_>) -> Option<Node<'_>> {
-        let flow = &self.bundle.members[tool.member].flow;
-        let [agent] = &flow.connections[tool.name()]["ai_tool"][0].as_array()?[..] else {
-            return None;
-        };
-        Some(Node {
-            member: tool.member,
-            json: flow.node(agent["node"].as_str()?)?,
-        })
     }
 
     /// Returns the nodes of the drilled workflow that have made one item of several, and are not just a filter.

@@ -9,11 +9,12 @@
 //! - Reaching the writes: `rehearsal`, with `mending` before a run, and `obstacles`, `dead_ends` and `replacing` after one.
 //!   Each [`Change`] is reported.
 //! - n8n itself: `install`, `process`, `api`, `control`, `watch` (the executions of a run) and `execution`.
-//! - For the report: `insight`, `doubts` and `advice`.
+//! - For the report: `insight`, `attribution` (the node of a call), `doubts` and `advice`.
 //! - For `ackdrop fix`: `repair` patches a file, and `claims` recognises the nodes that it has added.
 
 mod advice;
 mod api;
+mod attribution;
 mod bundle;
 mod change;
 mod claims;
