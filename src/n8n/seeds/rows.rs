@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use time::format_description::well_known::Rfc3339;
 use time::{Duration, OffsetDateTime};
 
-use super::{Row, Subject};
+use super::{Row, Subject, sheets};
 use crate::n8n::claims::uses_claims;
 use crate::n8n::event::{compared, complete};
 use crate::n8n::flow::{Flow, list, name, service, text};
@@ -85,6 +85,7 @@ pub(in crate::n8n) fn expressions(node: &Value) -> Vec<(Vec<String>, String)> {
     for place in PLACES {
         walk(&parameters[place], &[place.to_owned()], &mut found);
     }
+    found.extend(sheets::input_fields(node));
     for column in list(&parameters["columns"]["matchingColumns"]).filter_map(Value::as_str) {
         let of_input = json!(format!("={{{{ $json[{}] }}}}", json!(column)));
         let is_mapped = parameters["columns"]["mappingMode"] == "autoMapInputData";

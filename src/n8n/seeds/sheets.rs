@@ -10,6 +10,8 @@ use crate::n8n::flow::{list, service, text};
 
 /// The column that n8n adds to each row that it reads.
 const ROW_NUMBER: &str = "row_number";
+/// The parameter in which a node that has run holds the names of its item's fields, as JSON.
+const INPUT_FIELDS: &str = "inputFields";
 
 #[derive(Default)]
 struct Sheet<'s> {
@@ -17,6 +19,16 @@ struct Sheet<'s> {
     id: u32,
     columns: Vec<String>,
     rows: Vec<&'s Row>,
+}
+
+/// Returns the expression for the columns of the node's first two versions. They name none, write the fields of each item, and fail on a
+/// sheet without a header.
+pub(super) fn input_fields(node: &Value) -> Option<(Vec<String>, String)> {
+    let parameters = &node["parameters"];
+    let is_old = service(node) == "googleSheets" && node["typeVersion"].as_f64() < Some(3.0);
+    let writes = matches!(parameters["operation"].as_str(), Some("append" | "update" | "upsert"));
+    let expression = "={{ JSON.stringify(Object.keys($json)) }}";
+    (is_old && writes && parameters["rawData"] != true).then(|| (vec![INPUT_FIELDS.to_owned()], expression.to_owned()))
 }
 
 pub(super) fn spreadsheets(all: &[Subject]) -> Vec<Seed> {
@@ -50,9 +62,11 @@ pub(super) fn spreadsheets(all: &[Subject]) -> Vec<Seed> {
             .cloned();
         let schema = list(&parameters["columns"]["schema"]).map(|column| text(&column["id"]));
         let lookups = list(&parameters["filtersUI"]["values"]).map(|lookup| text(&lookup["lookupColumn"]));
+        let fields: Vec<String> = serde_json::from_str(&text(&parameters[INPUT_FIELDS])).unwrap_or_default();
         // Each node knows only some of the columns.
         for column in schema
             .chain(set)
+            .chain(fields)
             .chain(lookups)
             .chain(conditions(node).into_iter().map(|(column, _)| column))
         {
@@ -135,6 +149,20 @@ mod tests {
     use serde_json::json;
 
     use super::{Subject, spreadsheets};
+    use crate::n8n::flow::Flow;
+    use crate::n8n::seeds::Samples;
+
+    #[test]
+    fn the_sheet_of_an_old_node_gets_the_fields_of_its_item_as_columns() {
+        let parameters = json!({"operation": "append", "sheetId": "doc", "range": "Orders!A:G"});
+        let node =
+            json!({"name": "Add", "type": "n8n-nodes-base.googleSheets", "typeVersion": 1, "parameters": parameters});
+        let mut samples = Samples::default();
+        samples.resolve(&node, &[json!({"v0": r#"["order","sum"]"#})], "310000001");
+        let all = samples.subjects(&Flow::new("", &json!({"nodes": [node]})));
+        let sheet = json!({"title": "Orders", "sheetId": 1, "values": [["order", "sum"]]});
+        assert_eq!(spreadsheets(&all)[0].fields, json!({"sheets": [sheet]}));
+    }
 
     #[test]
     fn a_sheet_has_the_columns_and_rows_of_all_nodes_that_name_it() {
