@@ -28,6 +28,10 @@ KNOWN = {
     REPAIRS / "airtable.json": {"upsert"},
     # The result of the second write equals its input.
     REPAIRS / "equal-results.json": {"claim"},
+    # Hunter's node gives an item without any JSON if its response has no `data`.
+    REPAIRS / "no-json.json": {"claim"},
+    # The first version of the node needs a sheet whose header has the fields of its item.
+    REPAIRS / "old-sheet.json": {"claim"},
     REPAIRS / "resend.json": {"no-retry", "claim"},
     REPAIRS / "rows.json": {"claim"},
     # If its login fails, n8n passes the node's input on as if it were the result.

@@ -13,6 +13,9 @@ use crate::n8n::flow::{Flow, continues, kind, name, service};
 const IS_ERROR: &str =
     "!!$json?.error && Object.keys($json).every(key => ['error', 'message', 'details'].includes(key))";
 
+/// The item for the claim logic. Some nodes give one without any JSON if their response lacks a field.
+const ITEM: &str = "$json ?? {}";
+
 /// A write that gets a claim.
 #[derive(Debug)]
 pub(super) struct Claim {
@@ -91,7 +94,7 @@ impl Claim {
         let item = match &self.jobs {
             Jobs::Events(_) | Jobs::Executions => {
                 canvas.make_room((x, y), 3, &next);
-                "$json"
+                ITEM
             }
             Jobs::ToolCalls { item, .. } => item,
         };
@@ -107,11 +110,7 @@ impl Claim {
         );
         canvas.add(router(&route), (x + STEP, y));
         canvas.add(
-            call(
-                &record,
-                &self.record_fields(&own, &claim, &route, on_error),
-                "$json ?? {}",
-            ),
+            call(&record, &self.record_fields(&own, &claim, &route, on_error), ITEM),
             (x + 3 * STEP, y),
         );
         canvas.edit(write, |node| {
