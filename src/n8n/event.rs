@@ -231,6 +231,16 @@ mod tests {
     }
 
     #[test]
+    fn a_field_that_notion_takes_for_a_relation_is_a_uuid() {
+        let relation = json!({"key": "Call|relation", "relationValue": ["={{ $json.body.call }}"]});
+        let page = json!({"title": "={{ $json.body.call }}", "propertiesUi": {"propertyValues": [relation]}});
+        let nodes = [("Shop", "webhook", json!({})), ("Page", "notion", page)];
+        let (flow, _) = crate::n8n::mending::tests::flow(&nodes, "Shop>Page");
+        let event = with_run(&item(&flow, "Shop", &|name| name == "Page"), "310000001");
+        assert_eq!(event["body"]["call"], "00000000-0000-4000-8000-000310000001");
+    }
+
+    #[test]
     fn what_an_id_reads_differs_between_events() {
         let rule = |field: &str, operation: &str| json!({"leftValue": format!("={{{{ $json.query.{field} }}}}"), "rightValue": "@x", "operator": {"operation": operation}});
         let rules = [

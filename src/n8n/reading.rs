@@ -33,6 +33,8 @@ pub(super) enum Hint {
     Flag,
     /// An e-mail address.
     Address,
+    /// The id of a Notion page or user.
+    Uuid,
 }
 
 /// Returns whether a parameter of this name is an e-mail address.
@@ -51,6 +53,11 @@ pub(super) fn readings(parameters: &Value) -> Vec<Reading> {
                 let mut found = readings(value);
                 for reading in found.iter_mut().filter(|_| is_address(name)) {
                     reading.hint = Hint::Address;
+                }
+                // Notion's node rejects any other id. A reading that already has a type may be a list of ids.
+                let is_uuid = matches!(name.as_str(), "relationValue" | "peopleValue");
+                for reading in found.iter_mut().filter(|one| is_uuid && one.hint == Hint::None) {
+                    reading.hint = Hint::Uuid;
                 }
                 // A Set node and a condition name the type that they want.
                 let kind = fields

@@ -11,6 +11,7 @@ use super::reading::{Hint, Step};
 pub(super) const RUN_NUMBER: &str = "730194726";
 /// The address in sample items. It is new in each run, because a guard may know a customer by it.
 const ADDRESS: &str = "ann.{run}@example.com";
+const UUID: &str = "00000000-0000-4000-8000-000{run}";
 /// The words by which the name of a field says that it identifies something.
 const ID_WORDS: [&str; 9] = [
     "id",
@@ -111,7 +112,7 @@ pub(super) fn usual(node: &Value) -> Value {
         "googleDriveTrigger" => json!({"id": "{run}", "name": "Order {run}.txt", "mimeType": "text/plain"}),
         "googleSheetsTrigger" => json!({"row_number": 2}),
         "notionTrigger" => {
-            json!({"id": "00000000-0000-4000-8000-000{run}", "url": "https://www.notion.so/Order-00000000000040008000000{run}"})
+            json!({"id": UUID, "url": "https://www.notion.so/Order-00000000000040008000000{run}"})
         }
         "rssFeedRead" | "rssFeedReadTrigger" => json!({
             "title": "News {run}", "link": "https://news.example.com/{run}", "guid": "news:{run}", "pubDate": now(), "isoDate": now(),
@@ -153,6 +154,7 @@ pub(super) fn value(path: &[Step], hint: Hint) -> Value {
         Hint::Number => return run_number(),
         Hint::Flag => return json!(true),
         Hint::Address => return json!(ADDRESS),
+        Hint::Uuid => return json!(UUID),
         Hint::Text | Hint::None => {}
     }
     let name = path.iter().rev().find_map(|step| match step {
