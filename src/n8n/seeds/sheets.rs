@@ -27,7 +27,8 @@ pub(super) fn input_fields(node: &Value) -> Option<(Vec<String>, String)> {
     let parameters = &node["parameters"];
     let is_old = service(node) == "googleSheets" && node["typeVersion"].as_f64() < Some(3.0);
     let writes = matches!(parameters["operation"].as_str(), Some("append" | "update" | "upsert"));
-    let expression = "={{ JSON.stringify(Object.keys($json)) }}";
+    // A claim drops a field that is undefined, and a repair must get the same header as its original.
+    let expression = "={{ JSON.stringify(Object.keys(JSON.parse(JSON.stringify($json)))) }}";
     (is_old && writes && parameters["rawData"] != true).then(|| (vec![INPUT_FIELDS.to_owned()], expression.to_owned()))
 }
 
