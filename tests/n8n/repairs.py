@@ -30,7 +30,7 @@ KNOWN = {
     REPAIRS / "equal-results.json": {"claim"},
     # Hunter's node gives an item without any JSON if its response has no `data`.
     REPAIRS / "no-json.json": {"claim"},
-    # The first version of the node needs a sheet whose header has the fields of its item.
+    # The first version of the node needs a sheet whose header has the fields of its item, of which one is undefined.
     REPAIRS / "old-sheet.json": {"claim"},
     REPAIRS / "resend.json": {"no-retry", "claim"},
     REPAIRS / "rows.json": {"claim"},
