@@ -105,7 +105,9 @@ fn hex(bytes: &[u8]) -> String {
 /// Returns random characters. The first is no zero, so that digits can be a number.
 fn random(count: usize, next: impl Fn() -> char) -> String {
     let mut all = std::iter::repeat_with(next).skip_while(|c| *c == '0');
-    all.by_ref().take(count.min(1_000)).collect()
+    let mut text = all.by_ref().take(count.min(1_000)).collect();
+    crate::store::add_digit(&mut text, 0);
+    text
 }
 
 fn uuid() -> String {

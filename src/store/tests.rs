@@ -12,6 +12,14 @@ fn scope(name: impl std::fmt::Display) -> Scope {
 }
 
 #[test]
+fn each_id_has_a_digit() {
+    // Without care, one in twelve would have none.
+    for id in (0..1_000).map(|_| random_id("v2_", 14)) {
+        assert!(id.len() == 17 && id[3..].contains(|c: char| c.is_ascii_digit()), "{id}");
+    }
+}
+
+#[test]
 fn a_reset_leaves_room_for_other_scopes_and_nothing_else_does() {
     let (store, hour) = (store(), Duration::HOUR);
     for n in 0..MAX_SCOPES {

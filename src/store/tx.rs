@@ -344,7 +344,17 @@ pub(crate) fn random_id(prefix: &str, length: usize) -> Arc<str> {
     let mut id = String::with_capacity(prefix.len() + length);
     id.push_str(prefix);
     id.extend(std::iter::repeat_with(fastrand::alphanumeric).take(length));
+    add_digit(&mut id, prefix.len());
     id.into()
+}
+
+/// Makes sure that a long random text, which begins at this position, has a digit. By that a drill tells an id from a word.
+pub(crate) fn add_digit(text: &mut String, start: usize) {
+    let random = &text.as_bytes()[start..];
+    if random.len() >= 8 && !random.iter().any(u8::is_ascii_digit) {
+        text.pop();
+        text.push(fastrand::digit(10));
+    }
 }
 
 fn downcast<T: Object>(version: impl std::borrow::Borrow<Version>) -> Option<Arc<T>> {
