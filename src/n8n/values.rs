@@ -187,7 +187,11 @@ pub(super) fn value(path: &[Step], hint: Hint) -> Value {
             "due",
         ]) =>
         {
-            json!(now())
+            // Some events have no other id than their time.
+            json!(format!(
+                "{}.{{run}}Z",
+                now().split(['.', 'Z']).next().unwrap_or_default()
+            ))
         }
         () if is(&["currency"]) => json!("usd"),
         () if is(&["amount", "price", "total"]) && !is_text => json!(1900),
@@ -224,7 +228,17 @@ pub(super) fn words(name: &str) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::words;
+    use time::OffsetDateTime;
+    use time::format_description::well_known::Rfc3339;
+
+    use super::{Hint, Step, value, with_run, words};
+
+    #[test]
+    fn two_events_have_different_times() {
+        let sample = value(&[Step::Field("submittedAt".to_owned())], Hint::None);
+        let time = |run| OffsetDateTime::parse(with_run(&sample, run).as_str().unwrap(), &Rfc3339).unwrap();
+        assert_ne!(time("310000001"), time("310000002"));
+    }
 
     #[test]
     fn names_of_fields_are_read_word_by_word() {

@@ -249,7 +249,7 @@ fn row<'g>(guards: Guards<'g>, node: &'g str, filter: &Row, person: usize, aims:
     for value in row.values_mut() {
         let date = value
             .as_str()
-            .and_then(|text| OffsetDateTime::parse(text, &Rfc3339).ok());
+            .and_then(|text| OffsetDateTime::parse(&text.replace("{run}", "0"), &Rfc3339).ok());
         if date.is_some_and(|date| (now - date).abs() < Duration::MINUTE) {
             *value = json!((now + shift).format(&Rfc3339).unwrap_or_default());
         }
