@@ -11,7 +11,7 @@ use super::answer::Answer;
 use super::look_up::LookUp;
 use super::made::Kind;
 use super::route::Route;
-use super::{DescribedCall, DescribedProvider, body};
+use super::{DescribedCall, DescribedProvider, body, known_reads};
 use crate::attempt::{HttpRequest, OperationKind, memory_estimate};
 use crate::fingerprint::http::Body;
 use crate::ledger::{Reply, UNKNOWN_ROUTE, rfc3339};
@@ -81,6 +81,8 @@ impl DescribedProvider {
     ) -> Result<Reply, String> {
         if !self.description.is_catch_all {
             tx.unmodelled(UNKNOWN_ROUTE);
+        } else if let Some(reply) = known_reads::reply(request) {
+            return Ok(reply);
         }
         let writes = request.operation.kind == OperationKind::Write && call.look_up.is_none();
         let makes = writes && self.description.default_answer.status() < 400;

@@ -3,7 +3,7 @@
 //! `file` reads a description, with `shorthand`, `route`, `key`, `mail`, `answer`, `template`, `expression` and `word` for its parts. `routing` and `call`
 //! apply it to a request, and `handle` does what the route says. `collection` stores and searches items, with the languages in `query`;
 //! `made` keeps the simpler things of `find` and `list`. `duplicates` says what repeats. A host that nobody described (`stand_in`) has the
-//! simplest description: every request is answered with `{}`, and every write is counted.
+//! simplest description: every request but the `known_reads` is answered with `{}`, and every write is counted.
 
 mod answer;
 mod body;
@@ -17,6 +17,7 @@ mod formats;
 mod functions;
 mod handle;
 mod key;
+mod known_reads;
 mod look_up;
 mod made;
 mod mail;

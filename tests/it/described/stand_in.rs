@@ -61,6 +61,28 @@ async fn what_changes_nothing_is_a_look_up() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn only_the_reads_that_clients_need_before_a_write_get_more_than_an_empty_object() {
+    with(
+        |b| b.stand_in(true),
+        async |app: &App| {
+            for (url, wanted) in [
+                ("http://jira.test/tracker/rest/api/2/issuetype", json!([])),
+                ("http://jira.test/rest/api/2/issuetype/17", json!({})),
+                ("http://api.medium.com/v1/me", json!({"data": {"id": "1"}})),
+                ("http://api.example.com/v1/me", json!({})),
+                ("http://api.example.com/?location", json!({})),
+            ] {
+                assert_eq!(app.call(Call::get(url)).await.json(), wanted, "{url}");
+            }
+            let created = Call::post("http://jira.test/rest/api/2/issuetype").json(&json!({}));
+            assert_eq!(app.call(created).await.json(), json!({}));
+            assert_eq!(app.effects("request"), 1);
+        },
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_multipart_body_sent_again_is_a_duplicate_though_its_boundary_is_new() {
     let upload = |boundary: &str, text: &str| {
         let body =
