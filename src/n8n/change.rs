@@ -20,6 +20,8 @@ pub(super) enum ChangeKind {
     Forced,
     /// Parameters that the author had emptied were filled.
     Filled(Vec<String>),
+    /// n8n does not check the value of this mapped column.
+    Unchecked(String),
     /// Its items get the files that they lack.
     GivenFiles,
     /// It loads its items as text, because it fails with what it should load.
@@ -86,6 +88,11 @@ impl fmt::Display for Change {
                 f.write_str("led away from the writes, or round in a circle, and was forced to go on")
             }
             ChangeKind::Filled(fields) => write!(f, "had nothing usable in {}, which was filled", fields.join(", ")),
+            ChangeKind::Unchecked(column) => write!(
+                f,
+                "takes any value for {}, because n8n rejected the sample",
+                crate::terminal::printable(column)
+            ),
             ChangeKind::GivenFiles => f.write_str("was given sample files, because its items had none"),
             ChangeKind::LoadsItems(error) => write!(
                 f,

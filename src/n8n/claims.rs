@@ -11,6 +11,8 @@ pub(super) const FIELD: &str = "ackdrop";
 pub(super) const TABLE_PREFIX: &str = "ackdrop_claims_";
 /// The JavaScript for the id of a job that belongs to no event.
 pub(super) const EXECUTION_ID: &str = "'execution ' + $execution.id";
+/// The JavaScript by which a tool's jobs belong to all calls of an MCP server, which share no execution.
+pub(super) const MCP_SCOPE: &str = "' for an MCP client'";
 /// How long a job may be pending, in minutes and as the sweeper's nodes write it.
 pub(super) const AGE_LIMIT_MINUTES: u32 = 45;
 pub(super) const AGE_LIMIT: &str = "{ minutes: 45 }";

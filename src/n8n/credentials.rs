@@ -73,7 +73,8 @@ fn made_up(all: &[Value], name: &str, variables: &Variables, rsa_key: &dyn Fn() 
         // Without an expiry the token is never renewed.
         data["oauthTokenData"] = json!({
             "access_token": "fake", "refresh_token": "fake", "token_type": "Bearer", "scope": "",
-            "api_domain": "https://www.zohoapis.com", "instance_url": "https://fake.my.salesforce.com"
+            "api_domain": "https://www.zohoapis.com", "instance_url": "https://fake.my.salesforce.com",
+            "callbackQueryString": {"realmId": "1"}
         });
     }
     if is_direct(all, name) {
@@ -95,6 +96,9 @@ fn made_up(all: &[Value], name: &str, variables: &Variables, rsa_key: &dyn Fn() 
         "googleApi" => {
             json!({"email": "robot@example.com", "privateKey": rsa_key(), "inpersonate": false, "region": "us-central1"})
         }
+        "ghostAdminApi" => json!({"apiKey": "fake:00"}),
+        // With full access, the node first asks for the account by a POST, which would count as a write.
+        "dropboxApi" | "dropboxOAuth2Api" => json!({"accessType": "folder"}),
         "s3" => json!({"forcePathStyle": true}),
         "stripeApi" => json!({"secretKey": "sk_test_fake"}),
         "httpHeaderAuth" => json!({"name": "Authorization", "value": "Bearer fake"}),

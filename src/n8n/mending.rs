@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::change::{Change, ChangeKind};
-use super::flow::{Flow, kind, service, short_kind};
+use super::claims::{MCP_SCOPE, is_tool_caller};
+use super::flow::{Flow, kind, service, short_kind, text};
 use super::node_type::{NodeTypes, Property};
 use super::reading::{Hint, Step, is_address};
 use super::store::Guards;
@@ -36,6 +37,12 @@ pub(super) fn call_tools(flow: &mut Flow) -> Vec<Change> {
         flow.add(model, "@n8n/n8n-nodes-langchain.lmChatOpenAi", 1.2, &parameters);
         flow.lead(model, "ai_languageModel", &names);
         flow.start_by_hand(&names);
+    }
+    // A job in review would hold up the next scenario, if the claims are in the owner's database.
+    for tool in flow.nodes.iter_mut().filter(|node| is_tool_caller(node)) {
+        let own = format!("{MCP_SCOPE} + $execution.id");
+        let parameters = tool["parameters"].to_string().replace(MCP_SCOPE, &own);
+        tool["parameters"] = serde_json::from_str(&parameters).unwrap_or_default();
     }
     names
         .iter()
@@ -237,6 +244,19 @@ pub(super) fn replace_ids(node: &mut Value, types: &NodeTypes) -> Vec<String> {
     refused
 }
 
+/// Lets the mapped column that an error names take any value, and returns its name. n8n checks it against what the owner's account had.
+pub(super) fn accept_any_value(node: &mut Value, error: &str) -> Option<String> {
+    let parameters = node["parameters"].as_object_mut()?.values_mut();
+    let mut columns = parameters
+        .filter_map(|mapper| mapper.get_mut("schema")?.as_array_mut())
+        .flatten();
+    let column = columns.find(|column| {
+        !column["type"].is_null() && error.contains(&format!("Invalid input for '{}'", text(&column["id"])))
+    })?;
+    column.as_object_mut()?.shift_remove("type");
+    Some(text(&column["id"]))
+}
+
 /// Returns a URL with another host, if its own is a placeholder or the author's machine.
 fn with_usable_host(url: &str) -> Option<String> {
     let (scheme, rest) = url.split_once("://").filter(|(scheme, _)| !scheme.contains("{{"))?;
@@ -340,6 +360,7 @@ fn usable_value(node: &Value, property: &Property) -> Option<Value> {
         "string" if lower.ends_with("id") => Some(json!(id)),
         "string" => Some(sample_text(name)),
         "number" => Some(json!(1)),
+        "dateTime" => Some(json!("2026-01-17T10:00:00Z")),
         "json" => Some(json!("{}")),
         _ => None,
     }

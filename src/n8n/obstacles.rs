@@ -9,7 +9,7 @@ use super::event::item;
 use super::execution::Execution;
 use super::flow::{Flow, continues, service, short_kind, text};
 use super::fork::{is_fork, output_towards};
-use super::mending::{fix_values, replace_ids};
+use super::mending::{accept_any_value, fix_values, replace_ids};
 use super::node_type::NodeTypes;
 use super::plan::calls_workflow;
 
@@ -130,6 +130,9 @@ impl Member {
             if !replaced.is_empty() {
                 return Some(Change::new(failed, ChangeKind::Filled(replaced)));
             }
+        }
+        if let Some(column) = accept_any_value(self.flow.node_mut(failed)?, error) {
+            return Some(Change::new(failed, ChangeKind::Unchecked(column)));
         }
         let usable = match () {
             () if error.contains("Mime type doesn't match") => json!({"loader": "textLoader"}),

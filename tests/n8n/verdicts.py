@@ -107,6 +107,15 @@ class Verdicts(files.Drills):
         expect("the emails", {scenario: counts[0] for scenario, counts in table.items()}, {"1:no-answer": 1, "1:killed": 2})
         expect_verdict(code, report, 1, "duplicate")
 
+    def prerequisites(self):
+        """a node writes although it reads first, needs a credential of a certain form, or checks its sample values"""
+        source = lab.HERE / "files" / "prerequisites.json"
+        _, report, _ = self.run(source, "--only=redelivered-later")
+        nodes = {node["name"] for node in json.loads(source.read_text())["nodes"][1:]}
+        expect("the nodes without a call", nodes - {call["node"] for call in report["calls"]}, set())
+        texts = [change["text"] for change in report["n8n"]["changes"]]
+        expect("the nodes with other values", [text for text in texts if "sample values" in text], [])
+
     def swept(self, sweeper):
         self.here.sql("lab", "DELETE FROM jobs")
         flags = ["--credentials", lab.SOURCE / "credentials.json", "--sweep-data", '{"stale_after_minutes": 0}', *QUICK]
@@ -152,7 +161,7 @@ def main():
     binary, installed, postgres, *names = sys.argv[1:]
     with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-verdicts.") as folder:
         verdicts = Verdicts(here, installed, folder)
-        for name in names or ("known", "crash", "sweeper", "resending_sweeper", "interrupted"):
+        for name in names or ("known", "crash", "prerequisites", "sweeper", "resending_sweeper", "interrupted"):
             case = getattr(verdicts, name)
             files.passes(f"workflow files, {name}: {case.__doc__}", case)
     sys.exit(bool(files.FAILED))

@@ -64,10 +64,13 @@ pub(super) fn spreadsheets(all: &[Subject]) -> Vec<Seed> {
         let schema = list(&parameters["columns"]["schema"]).map(|column| text(&column["id"]));
         let lookups = list(&parameters["filtersUI"]["values"]).map(|lookup| text(&lookup["lookupColumn"]));
         let fields: Vec<String> = serde_json::from_str(&text(&parameters[INPUT_FIELDS])).unwrap_or_default();
+        let matches_row = input_fields(node).is_some() && parameters["operation"] != "append";
+        let key = matches_row.then(|| parameters["key"].as_str().unwrap_or("id").to_owned());
         // Each node knows only some of the columns.
         for column in schema
             .chain(set)
             .chain(fields)
+            .chain(key)
             .chain(lookups)
             .chain(conditions(node).into_iter().map(|(column, _)| column))
         {
