@@ -1,6 +1,6 @@
 """Repaired workflows in an n8n that no drill has set up: imported through the editor, with fault rules. Prints a line a case.
 
-repaired.py ACKDROP INSTALLED_N8N POSTGRES_BIN EDITOR_SCRIPT [sqlite | queue | tool | pictures]…
+repaired.py ACKDROP INSTALLED_N8N POSTGRES_BIN EDITOR_SCRIPT [sqlite | queue | tool | mcp | pictures]…
 """
 
 import functools
@@ -64,16 +64,17 @@ class Instance(lab.World):
             raise lab.Broken(done.stderr[-2000:])
         return done.stdout.strip()
 
-    def publish(self, file, path):
+    def publish(self, file, path=None):
         """Imports a repaired file as it is, but for a sweeper that does not take a quarter of an hour to come."""
         flow = json.loads(file.read_text())
         sweeper = next(node for node in flow["nodes"] if node["name"] == "Sweep claims")
         sweeper["parameters"]["rule"]["interval"] = [{"field": "seconds", "secondsInterval": 10}]
-        file = self.lab.folder / f"{self.name}-{path}.json"
+        file = self.lab.folder / f"{self.name}-{file.name}"
         file.write_text(json.dumps(flow))
         self.flow_id = self.through_editor(file)
         self.table = next(node["parameters"]["tableName"] for node in flow["nodes"] if "tableName" in node["parameters"])
-        self.until_listening(path)
+        if path:
+            self.until_listening(path)
 
     def rows(self, job, condition="eq", **values):
         """Gives the rows of a job, after changing them as a person does in the table's page."""
@@ -185,6 +186,42 @@ class Instance(lab.World):
         jobs = sorted((row["job"].split(":")[0], row["state"]) for row in self.rows("Refund%", "like"))
         expect("the jobs", jobs, [("Refund", "done"), ("Refund", "review"), ("Refund (not run)", "pending")])
 
+    def refund(self, reason):
+        command = [self.lab.node, lab.HERE / "mcp-client.mjs", self.lab.n8n, f"{self.n8n_url}/mcp/refunds", "Refund"]
+        return subprocess.run([*command, json.dumps({"reason": reason})], capture_output=True, text=True, timeout=60).stdout
+
+    def mcp(self, file):
+        """an unknown outcome stops an MCP server's tool for a while, and its values until the review; so does a call under way"""
+
+        def sent():
+            return [json.loads(event["request"]["body"])["reason"] for event in self.admin("_events?provider=webhook")["events"]]
+
+        self.publish(file)
+        self.begin()
+        lab.until("the MCP server", lambda: self.refund("first"))
+        self.fault(mode="hold-after-commit", provider="webhook", on=1)
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(self.refund, "slow")
+            lab.until("the held refund", lambda: self.admin("_holds")["holds"])
+            expect_in("an equal call meanwhile", "Do not repeat it", self.refund("slow"))
+            self.refund("other")
+            self.admin("_holds/release", {})
+        self.refund("slow")
+        expect("the refunds without a failure", sorted(sent()), ["first", "other", "slow", "slow"])
+
+        self.begin()
+        self.fault(mode="drop-after-commit", provider="webhook", on=1)
+        expect_in("the first call", "may have taken effect", self.refund("late"))
+        expect_in("a reworded call", "Do not repeat it", self.refund("too late"))
+        [job] = [row["job"] for row in self.rows("Refund: %", "like") if row["state"] == "review"]
+        self.rows(job, claimedAt="2020-01-01T00:00:00Z")
+        for reason in ("late", "broken"):
+            self.refund(reason)
+        expect("the refunds before the review", sent(), ["late", "broken"])
+        self.rows(job, state="done")
+        self.refund("late")
+        expect("the refunds after it", sent(), ["late", "broken", "late"])
+
 
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
@@ -193,7 +230,7 @@ def main():
     with lab.Lab(binary, node, n8n, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repaired.") as folder:
         repairs = Repairs(here, installed, folder)
         fixed = functools.cache(lambda name: repairs.repaired(REPAIRS / f"{name}.json", *QUICK)[1])
-        for mode in modes or ("sqlite", "queue", "tool"):
+        for mode in modes or ("sqlite", "queue", "tool", "mcp"):
             instance = Instance(here, mode, editor, repairs.env["TEST_REDIS_PORT"] if mode == "queue" else None)
             instance.prepare()
             if mode == "pictures":
@@ -201,8 +238,10 @@ def main():
                     instance.through_editor(file, lab.HERE.parent.parent / f"docs/images/fix-{name}.png")
                     print(f"ok   the canvas {name} the repair")
                 continue
-            if mode == "tool":
-                files.passes(f"repaired: {instance.tool.__doc__}", instance.tool, fixed("refund"))
+            if source := {"tool": "refund", "mcp": "mcp-server"}.get(mode):
+                case = getattr(instance, mode)
+                files.passes(f"repaired: {case.__doc__}", case, fixed(source))
+                lab.end(instance.process)
                 continue
             instance.start_workers()
             instance.publish(fixed("order"), "order")

@@ -133,12 +133,12 @@ class Repairs(Verdicts):
         expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "rejected", False))
         expect_in("the proof", "make 1 instead of 2", str(report["proof"]["different_events"]["against"]))
 
-    def no_repair(self):
-        """the tool of an MCP server is left to a person, because each call is an execution of its own"""
-        done, report, output = self.fix(REPAIRS / "mcp-server.json", *QUICK)
-        expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "no-repair", False))
-        expect_in("what remains", "the model reads the error", str(report["remaining"]))
-        expect_in("the reason", "MCP client", str(report["notes"]))
+    def mcp_server(self):
+        """the tool of an MCP server gets a claim, and a job in review does not hold up the next scenario's"""
+        report, output = self.repaired(REPAIRS / "mcp-server.json", "--store", "postgres", *WITH_REFUSAL)
+        cells = {cell["fault"]: (cell["count"], cell["review"]) for cell in report["after"]["cells"]}
+        expect("an unsure refund, and a refused one", (cells["no-answer"], cells["rate-limited"]), ((1, True), (1, False)))
+        expect("the triggers of the copy", "Started by hand" in output.read_text(), False)
 
     def agent(self):
         """a tool stops after an unknown outcome and not after a refusal, and its agent gets the claim for the event"""
@@ -191,6 +191,12 @@ class Repairs(Verdicts):
         expect_in("the update", "claim for each execution", texts["Store order"])
         reported = [reviews(report[drill], 3)["never-arrived"] for drill in ("before", "after")]
         expect("whether an update that never arrives is reported", reported, [False, True])
+
+    def error_items(self):
+        """a failure goes to review although its node reports it in a form of its own"""
+        report, _ = self.repaired(REPAIRS / "error-items.json", *QUICK)
+        for fault in ("no-answer", "never-arrived"):
+            expect(f"who is told after {fault}", [reviews(report["after"], call)[fault] for call in (1, 2, 3, 4)], [True] * 4)
 
     def ids(self):
         """an id for one trigger is not used for another"""
@@ -252,13 +258,14 @@ def main():
         "ids",
         "expressions",
         "constant_id",
-        "no_repair",
+        "mcp_server",
         "agent",
         "workflow_tools",
         "no_waiting",
         "old_http_tools",
         "older_agent",
         "doubts",
+        "error_items",
         "digest",
         "resend",
         "replaced_guard",

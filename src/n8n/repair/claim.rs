@@ -9,12 +9,11 @@ use super::retries::{is_refusal, reachable};
 use crate::n8n::claims::{EXECUTION_ID, FIELD, is_claim_node};
 use crate::n8n::flow::{Flow, continues, kind, name, service};
 
-/// Whether an item is what a node gives for its error, by n8n's own rule.
-const IS_ERROR: &str =
-    "!!$json?.error && Object.keys($json).every(key => ['error', 'message', 'details'].includes(key))";
-
 /// The item for the claim logic. Some nodes give one without any JSON if their response lacks a field.
 const ITEM: &str = "$json ?? {}";
+
+/// For how long an unknown outcome stops the tool of an MCP server, whatever its values. A model may reword its second call.
+pub(super) const HOLD_MINUTES: u32 = 10;
 
 /// A write that gets a claim.
 #[derive(Debug)]
@@ -39,6 +38,8 @@ pub(super) enum Jobs {
         item: String,
         /// Whether the tool makes one request, so that nothing has happened if the service refuses it.
         is_single: bool,
+        /// Whether an MCP server offers it. Then no execution ends its calls, and a client may call again before it has a response.
+        is_served: bool,
     },
 }
 
@@ -155,11 +156,22 @@ impl Claim {
                 fields.extend(ids.scope().map(|scope| ("from", scope)));
             }
             Jobs::Executions => fields.extend([("id", EXECUTION_ID.to_owned()), round]),
-            Jobs::ToolCalls { .. } => fields.extend([
-                ("id", "'call ' + $execution.id".to_owned()),
-                ("from", format!("$json.{FIELD}.from")),
-                ("isTool", "true".to_owned()),
-            ]),
+            Jobs::ToolCalls { item, is_served, .. } => {
+                fields.extend([
+                    ("id", "'call ' + $execution.id".to_owned()),
+                    ("from", format!("$json.{FIELD}.from")),
+                    ("isTool", "true".to_owned()),
+                ]);
+                if *is_served {
+                    fields.extend([
+                        (
+                            "digest",
+                            format!("JSON.stringify({item} ?? null).hash('sha256').slice(0, 12)"),
+                        ),
+                        ("holdMinutes", HOLD_MINUTES.to_string()),
+                    ]);
+                }
+            }
         }
         fields.push(("run", "$runIndex".to_owned()));
         fields
@@ -173,8 +185,11 @@ impl Claim {
                 format!("$prevNode.outputIndex === 1 && !{}", is_refusal("$json.error"))
             }
             "continueErrorOutput" => "$prevNode.outputIndex === 1".to_owned(),
-            _ => IS_ERROR.to_owned(),
+            _ => is_error(write),
         }];
+        if on_error == "continueErrorOutput" && !own_error_fields(write).is_empty() {
+            failed.push(format!("($prevNode.outputIndex === 0 && {})", is_error(write)));
+        }
         // A node that fails as a whole passes its input on as if it had succeeded. These catch their errors, and may return their input.
         if !matches!(service(write), "httpRequest" | "googleSheets" | "executeWorkflow") && !must_stop(write) {
             // Only an item from the claim has an `index`. n8n 2.41 evaluates `[$itemIndex]?.json` to nothing.
@@ -209,15 +224,36 @@ impl Claim {
     }
 }
 
+/// Returns the fields that a node adds to the item for its error, and because of which n8n takes that for a result.
+fn own_error_fields(node: &Value) -> &'static [&'static str] {
+    match service(node) {
+        "discord" => &["description"],
+        "salesforce" => &["description", "httpCode", "errorCode", "fields"],
+        "databricks" => &["catalog", "schema", "volume", "filePath"],
+        _ => &[],
+    }
+}
+
+/// Returns the JavaScript for whether an item is what a node gives for its error. Some nodes, such as ClickUp's, leave `error` undefined.
+fn is_error(node: &Value) -> String {
+    let fields = ["error", "message", "details"].iter().chain(own_error_fields(node));
+    let fields: Vec<_> = fields.map(|field| literal(field)).collect();
+    format!(
+        "(Object.keys({ITEM}).includes('error') && (!!$json.error || $json.error === undefined)\n    \
+         && Object.keys($json).every(key => [{}].includes(key)))",
+        fields.join(", ")
+    )
+}
+
 /// Guards an expression that fails if an item is not paired, or if `all()` meets the error of a broken connection.
 fn or_null(expression: &str) -> String {
     format!("(() => {{ try {{ return {expression}; }} catch (error) {{ return null; }} }})()")
 }
 
-/// Returns whether only a stop shows that a node has failed, because it may give its input back after a success, too. A model's node
-/// knows no single items.
+/// Returns whether only a stop shows that a node has failed, because it may give its input back after a success, too, or its error in no
+/// usual form. A model's node knows no single items.
 pub(super) fn must_stop(node: &Value) -> bool {
-    let echoes = [
+    let unclear = [
         "code",
         "redis",
         "ftp",
@@ -228,8 +264,11 @@ pub(super) fn must_stop(node: &Value) -> bool {
         "supabase",
         "mongoDb",
         "snowflake",
+        "awsSqs",
+        "gSuiteAdmin",
+        "ldap",
     ];
-    echoes.contains(&service(node)) || kind(node).contains("langchain")
+    unclear.contains(&service(node)) || kind(node).contains("langchain")
 }
 
 /// Returns the Loop Over Items whose body has a node.

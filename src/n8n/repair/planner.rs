@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use twox_hash::XxHash3_128;
 
 use super::canvas::Canvas;
-use super::claim::{Claim, Jobs};
+use super::claim::{Claim, HOLD_MINUTES, Jobs};
 use super::event_id::{self, EventId, EventIds};
 use super::expressions::literal;
 use super::given_id::{self, GivenId};
@@ -335,12 +335,17 @@ impl Planner<'_> {
         }
         match MovedTool::new(self.library, self.workflow, tool) {
             Ok(moved) => {
-                let text = "calls this workflow, which makes its write after a claim. An unknown outcome goes to review, and stops \
-                            the tool for the rest of that execution";
+                let span = match moved.is_served {
+                    true => format!("for {HOLD_MINUTES} minutes, and for the same values until it is reviewed"),
+                    false => "for the rest of that execution".to_owned(),
+                };
+                let text = format!(
+                    "calls this workflow, which makes its write after a claim. An unknown outcome goes to review, and stops the tool {span}"
+                );
                 if let Some(text) = retries::turn_off(&mut self.canvas, tool) {
                     self.step(tool, "no-retry", text);
                 }
-                self.step(tool, "claim", text.to_owned());
+                self.step(tool, "claim", text);
                 // The claims of earlier writes change what it reads of them.
                 self.canvas.edit(tool, |node| node.clone_from(&moved.caller));
                 self.tools.push(moved);

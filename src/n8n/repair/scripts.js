@@ -18,8 +18,13 @@ export function listJobs($, $input) {
       throw new Error(`This event has no id, so "${call.write}" was not run`);
     }
     // A tool waits for a person once one of its calls may have taken effect.
-    const isHeld = Boolean(call.isTool) && $input.all().some(({ json }) => json.state === 'review');
-    const job = `${call.write}${isHeld ? ' (not run)' : ''}: ${id}` + (call.from ? ` of ${call.from}` : '')
+    const values = call.digest ? ` (values ${call.digest})` : '';
+    const isHeld = Boolean(call.isTool) && $input.all().some(({ json: row }) => {
+      if (values && row.job?.includes(values)) return ['pending', 'review'].includes(row.state);
+      const minutes = (Date.now() - new Date(row.claimedAt ?? row.claimed_at).getTime()) / 60000;
+      return row.state === 'review' && (!call.holdMinutes || minutes < call.holdMinutes);
+    });
+    const job = `${call.write}${isHeld ? ' (not run)' : ''}: ${id}${values}` + (call.from ? ` of ${call.from}` : '')
       + (call.round ? ` (round ${call.round + 1})` : '');
     const known = jobs.get(job) ?? { job, holder: `${call.execution}/${call.write}/${call.run}`, items: [], isHeld };
     known.items.push(index);

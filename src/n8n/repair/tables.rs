@@ -36,7 +36,7 @@ pub(super) struct TableNodes {
     /// Gives the rows that the caller holds.
     pub(super) own: Value,
     pub(super) save: Value,
-    /// Gives the jobs that the caller's tool has left in review in its execution.
+    /// Gives the unfinished jobs of the caller's tool, in its execution or for its MCP server.
     pub(super) earlier_calls: Value,
     /// They end with the rows that a person has not been told about.
     pub(super) sweep: Vec<Value>,
@@ -170,7 +170,7 @@ fn data_table(table: &str, jobs: &str, holder: &str, tool: &str) -> TableNodes {
         earlier_calls: rows(
             EARLIER,
             "get",
-            json!([is("job", "like", expression(tool)), is("state", "eq", json!("review"))]),
+            json!([is("job", "like", expression(tool)), is("state", "neq", json!("done"))]),
             json!({"returnAll": true}),
         ),
         sweep: vec![
@@ -249,7 +249,7 @@ fn postgres(table: &str, jobs: &str, holder: &str, tool: &str, credential: &Valu
         save: query(SAVE, save, "$json.job, $json.holder, $json.state, $json.results"),
         earlier_calls: query(
             EARLIER,
-            format!("SELECT state FROM {table} WHERE job LIKE $1 AND state = 'review'"),
+            format!("SELECT job, state, claimed_at FROM {table} WHERE job LIKE $1 AND state <> 'done'"),
             tool,
         ),
         sweep: vec![

@@ -3,11 +3,11 @@
 use serde_json::{Map, Value, json};
 
 use super::canvas::{Canvas, STEP, elements, field, node};
-use super::claim::{Claim, Jobs, inputs, must_stop, object, own_workflow, switch};
+use super::claim::{Claim, HOLD_MINUTES, Jobs, inputs, must_stop, object, own_workflow, switch};
 use super::expressions::literal;
 use super::logic::{self, ROW};
 use super::old_http_tool;
-use crate::n8n::claims::{FIELD, is_tool_caller};
+use crate::n8n::claims::{FIELD, MCP_SCOPE, is_tool_caller};
 use crate::n8n::flow::{kind, list, name, short_kind};
 use crate::n8n::node_type::NodeTypes;
 use crate::n8n::plan::{Library, calls_workflow};
@@ -48,6 +48,8 @@ pub(super) struct MovedTool {
     /// The fields that the caller gives beside its own, if it has no typed inputs.
     loose_fields: Option<Vec<String>>,
     is_single: bool,
+    /// Whether an MCP server offers it.
+    pub(super) is_served: bool,
 }
 
 impl MovedTool {
@@ -60,12 +62,9 @@ impl MovedTool {
             .filter_map(|end| find(end["node"].as_str()?))
             .collect();
         let parameters = &own["parameters"];
+        let is_served = users.iter().any(|user| short_kind(user) == "mcpTrigger");
         if is_tool_caller(own) {
             return Err("it has one already");
-        } else if users.iter().any(|user| short_kind(user) == "mcpTrigger") {
-            return Err(
-                "each call of an MCP client is an execution of its own. Let the client send an id, and claim that",
-            );
         } else if parameters["operation"] == "sendAndWait" {
             return Err("it waits for a person");
         } else if parameters["optimizeResponse"] == true {
@@ -75,9 +74,9 @@ impl MovedTool {
                 "its agent is of an older kind, which cannot call a tool with several arguments. Make it a Tools Agent",
             );
         } else if short_kind(own) == "toolHttpRequest" {
-            return Self::of_old_http_tool(own);
+            return Self::of_old_http_tool(own, is_served);
         } else if calls_workflow(own) {
-            return Ok(Self::of_workflow(own));
+            return Ok(Self::of_workflow(own, is_served));
         } else if must_stop(own) {
             return Err("its result does not show whether it has failed. Move it into a sub-workflow");
         } else if parameters.to_string().contains("autoMapInputData") {
@@ -87,10 +86,10 @@ impl MovedTool {
             .strip_suffix("Tool")
             .filter(|_| !kind(own).contains("langchain"));
         let plain = plain.ok_or("it is neither a node of an app nor a call of a stored workflow")?;
-        Ok(Self::of_node(own, plain, &library.types.description(own)))
+        Ok(Self::of_node(own, plain, &library.types.description(own), is_served))
     }
 
-    fn of_node(own: &Value, plain: &str, usual_description: &str) -> Self {
+    fn of_node(own: &Value, plain: &str, usual_description: &str, is_served: bool) -> Self {
         let mut write = without_settings(own);
         write["type"] = json!(plain);
         let mut take = |name: &str| write["parameters"].as_object_mut()?.shift_remove(name);
@@ -102,10 +101,11 @@ impl MovedTool {
             write,
             description.unwrap_or_else(|| json!(usual_description)),
             values,
+            is_served,
         )
     }
 
-    fn of_old_http_tool(own: &Value) -> Result<Self, &'static str> {
+    fn of_old_http_tool(own: &Value, is_served: bool) -> Result<Self, &'static str> {
         let mut write = without_settings(own);
         let description = write["parameters"]
             .as_object_mut()
@@ -118,10 +118,11 @@ impl MovedTool {
             write,
             description.unwrap_or_else(|| json!("")),
             values,
+            is_served,
         ))
     }
 
-    fn with_caller(own: &Value, write: Value, description: Value, values: Map<String, Value>) -> Self {
+    fn with_caller(own: &Value, write: Value, description: Value, values: Map<String, Value>, is_served: bool) -> Self {
         let mut caller = without_settings(own);
         for moved in ["credentials", "webhookId"] {
             caller.as_object_mut().map(|node| node.shift_remove(moved));
@@ -129,7 +130,7 @@ impl MovedTool {
         caller["type"] = json!("@n8n/n8n-nodes-langchain.toolWorkflow");
         caller["typeVersion"] = json!(2.2);
         caller["parameters"] = json!({
-            "description": null, "workflowId": own_workflow(), "workflowInputs": inputs(&call_fields(own, Some(values))),
+            "description": null, "workflowId": own_workflow(), "workflowInputs": inputs(&call_fields(own, is_served, Some(values))),
         });
         caller["parameters"]["description"] = description;
         Self {
@@ -138,10 +139,11 @@ impl MovedTool {
             write,
             loose_fields: None,
             is_single: true,
+            is_served,
         }
     }
 
-    fn of_workflow(own: &Value) -> Self {
+    fn of_workflow(own: &Value, is_served: bool) -> Self {
         let (mut caller, parameters) = (without_settings(own), &own["parameters"]);
         let callee = match &parameters["workflowId"] {
             Value::Object(_) => parameters["workflowId"].clone(),
@@ -164,15 +166,19 @@ impl MovedTool {
             let names =
                 list(&parameters["fields"]["values"]).map(|field| name(field).split('.').next().unwrap_or_default());
             loose_fields = Some(names.chain(["query"]).map(str::to_owned).collect());
-            let call = json!({"name": FIELD, "type": "objectValue", "objectValue": object(&call_fields(own, None))});
+            let call = json!({"name": FIELD, "type": "objectValue", "objectValue": object(&call_fields(own, is_served, None))});
             elements(field(field(new, "fields"), "values")).push(call);
         } else if list(&parameters["workflowInputs"]["schema"]).next().is_some() {
             write["typeVersion"] = json!(1.2);
             write["parameters"]["workflowInputs"] = parameters["workflowInputs"].clone();
-            new["workflowInputs"] = inputs(&call_fields(own, Some(take_values(&mut write["parameters"]))));
+            new["workflowInputs"] = inputs(&call_fields(
+                own,
+                is_served,
+                Some(take_values(&mut write["parameters"])),
+            ));
         } else {
             let query = Map::from_iter([("query".to_owned(), json!("$fromAI('input')"))]);
-            new["workflowInputs"] = inputs(&call_fields(own, Some(query)));
+            new["workflowInputs"] = inputs(&call_fields(own, is_served, Some(query)));
         }
         Self {
             tool: name(own).to_owned(),
@@ -181,6 +187,7 @@ impl MovedTool {
             loose_fields,
             // It may have written something else before a request was refused.
             is_single: false,
+            is_served,
         }
     }
 }
@@ -210,8 +217,11 @@ fn without_settings(tool: &Value) -> Value {
 }
 
 /// Returns what a tool gives to its workflow, as JavaScript.
-fn call_fields(tool: &Value, values: Option<Map<String, Value>>) -> Vec<(&'static str, String)> {
-    let from = format!("{} + $execution.id", literal(&format!("{} in execution ", name(tool))));
+fn call_fields(tool: &Value, is_served: bool, values: Option<Map<String, Value>>) -> Vec<(&'static str, String)> {
+    let from = match is_served {
+        true => format!("{} + {MCP_SCOPE}", literal(name(tool))),
+        false => format!("{} + $execution.id", literal(&format!("{} in execution ", name(tool)))),
+    };
     let mut fields = vec![("step", literal("tool")), ("tool", literal(name(tool))), ("from", from)];
     let line = |(name, code): (String, Value)| format!("    {name}: {},\n", code.as_str().unwrap_or_default());
     fields.extend(values.map(|values| {
@@ -333,13 +343,18 @@ pub(super) fn add(canvas: &mut Canvas, tools: &[MovedTool]) {
             jobs: Jobs::ToolCalls {
                 item,
                 is_single: moved.is_single,
+                is_served: moved.is_served,
             },
             has_resend: false,
         };
         claim.add_to(canvas);
         rows += 1;
     }
-    let note = json!({"content": NOTE, "width": 6 * STEP + 32, "height": at(0, rows).1 - top - 96, "color": 7});
+    let served = tools.iter().any(|moved| moved.is_served).then(|| {
+        format!(" Until then, the tool of an MCP server takes no call for {HOLD_MINUTES} minutes, and none with the same values.")
+    });
+    let text = NOTE.to_owned() + &served.unwrap_or_default();
+    let note = json!({"content": text, "width": 6 * STEP + 32, "height": at(0, rows).1 - top - 96, "color": 7});
     canvas.add(
         node(&canvas.free_name("About tools"), "stickyNote", 1.0, &note),
         (left, top),
