@@ -6,11 +6,10 @@ use crate::attempt::HttpRequest;
 use crate::ledger::Reply;
 
 /// A part of the host, a pattern for the path in which `*` is any text, and the response.
-const JSON_READS: [(&str, &str, &str); 6] = [
+const JSON_READS: [(&str, &str, &str); 5] = [
     // Jira and Baserow run under any name.
     ("", "*/rest/api/*/issuetype", "[]"),
     ("", "*/api/database/fields/table/*", "[]"),
-    (".quickbase.com", "/v1/fields", "[]"),
     (".pipedrive.com", "*Fields", r#"{"success":true,"data":[]}"#),
     (".medium.com", "/v1/me", r#"{"data":{"id":"1"}}"#),
     (

@@ -140,6 +140,11 @@ class Repairs(Verdicts):
         expect("an unsure refund, and a refused one", (cells["no-answer"], cells["rate-limited"]), ((1, True), (1, False)))
         expect("the triggers of the copy", "Started by hand" in output.read_text(), False)
 
+    def mcp_agent(self):
+        """the tool of an agent that an MCP server offers is stopped across executions, too"""
+        report, _ = self.repaired(REPAIRS / "mcp-agent.json", *QUICK)
+        expect_in("the claim", "for 10 minutes", str(report["changes"]))
+
     def agent(self):
         """a tool stops after an unknown outcome and not after a refusal, and its agent gets the claim for the event"""
         event = '{"order": "{run}", "gift": null}'
@@ -194,9 +199,11 @@ class Repairs(Verdicts):
 
     def error_items(self):
         """a failure goes to review although its node reports it in a form of its own"""
-        report, _ = self.repaired(REPAIRS / "error-items.json", *QUICK)
-        for fault in ("no-answer", "never-arrived"):
-            expect(f"who is told after {fault}", [reviews(report["after"], call)[fault] for call in (1, 2, 3, 4)], [True] * 4)
+        for name, calls in (("error-items.json", 4), ("more-error-items.json", 3)):
+            report, _ = self.repaired(REPAIRS / name, *QUICK)
+            for fault in ("no-answer", "never-arrived"):
+                told = [reviews(report["after"], call + 1)[fault] for call in range(calls)]
+                expect(f"who is told after {fault}", told, [True] * calls)
 
     def ids(self):
         """an id for one trigger is not used for another"""
@@ -259,6 +266,7 @@ def main():
         "expressions",
         "constant_id",
         "mcp_server",
+        "mcp_agent",
         "agent",
         "workflow_tools",
         "no_waiting",

@@ -187,7 +187,7 @@ impl Claim {
             "continueErrorOutput" => "$prevNode.outputIndex === 1".to_owned(),
             _ => is_error(write),
         }];
-        if on_error == "continueErrorOutput" && !own_error_fields(write).is_empty() {
+        if on_error == "continueErrorOutput" {
             failed.push(format!("($prevNode.outputIndex === 0 && {})", is_error(write)));
         }
         // A node that fails as a whole passes its input on as if it had succeeded. These catch their errors, and may return their input.
@@ -224,19 +224,17 @@ impl Claim {
     }
 }
 
-/// Returns the fields that a node adds to the item for its error, and because of which n8n takes that for a result.
-fn own_error_fields(node: &Value) -> &'static [&'static str] {
-    match service(node) {
+/// Returns the JavaScript for whether an item is what a node gives for its error. n8n knows only the usual form, and takes the others for
+/// results. Some nodes, such as ClickUp's, leave `error` undefined.
+fn is_error(node: &Value) -> String {
+    let own: &[&str] = match service(node) {
         "discord" => &["description"],
         "salesforce" => &["description", "httpCode", "errorCode", "fields"],
         "databricks" => &["catalog", "schema", "volume", "filePath"],
+        "gSuiteAdmin" => return format!("Object.keys({ITEM}).join() === 'message,description'"),
         _ => &[],
-    }
-}
-
-/// Returns the JavaScript for whether an item is what a node gives for its error. Some nodes, such as ClickUp's, leave `error` undefined.
-fn is_error(node: &Value) -> String {
-    let fields = ["error", "message", "details"].iter().chain(own_error_fields(node));
+    };
+    let fields = ["error", "message", "details"].iter().chain(own);
     let fields: Vec<_> = fields.map(|field| literal(field)).collect();
     format!(
         "(Object.keys({ITEM}).includes('error') && (!!$json.error || $json.error === undefined)\n    \
@@ -265,7 +263,8 @@ pub(super) fn must_stop(node: &Value) -> bool {
         "mongoDb",
         "snowflake",
         "awsSqs",
-        "gSuiteAdmin",
+        "beeminder",
+        "iterable",
         "ldap",
     ];
     unclear.contains(&service(node)) || kind(node).contains("langchain")

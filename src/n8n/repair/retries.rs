@@ -13,7 +13,7 @@ use crate::terminal::printable;
 
 /// The messages with which n8n's nodes report that a request was refused. Only the next node can also read an error's status.
 const REFUSAL: &str = "^(4\\d\\d\\b|bad request|authorization failed|unauthorized|payment required|forbidden|not found|method not allowed\
-    |your request is invalid|the resource you are requesting could not|slack error response(?!.*(internal|fatal|timeout)))\
+    |your request is invalid|invalid email address|the resource you are requesting could not|slack error response(?!.*(internal|fatal|timeout)))\
     |too many requests|try spacing your requests|refused the connection|ECONNREFUSED|recipients were rejected";
 
 /// Turns a node's Retry On Fail off. Returns what was done.

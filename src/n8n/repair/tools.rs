@@ -8,7 +8,7 @@ use super::expressions::literal;
 use super::logic::{self, ROW};
 use super::old_http_tool;
 use crate::n8n::claims::{FIELD, MCP_SCOPE, is_tool_caller};
-use crate::n8n::flow::{kind, list, name, short_kind};
+use crate::n8n::flow::{Flow, kind, list, name, short_kind};
 use crate::n8n::node_type::NodeTypes;
 use crate::n8n::plan::{Library, calls_workflow};
 
@@ -62,7 +62,10 @@ impl MovedTool {
             .filter_map(|end| find(end["node"].as_str()?))
             .collect();
         let parameters = &own["parameters"];
-        let is_served = users.iter().any(|user| short_kind(user) == "mcpTrigger");
+        // An agent that is a tool itself may stand between them.
+        let flow = Flow::new("", file);
+        let mut servers = flow.nodes.iter().filter(|node| short_kind(node) == "mcpTrigger");
+        let is_served = servers.any(|server| flow.from(name(server)).contains(tool));
         if is_tool_caller(own) {
             return Err("it has one already");
         } else if parameters["operation"] == "sendAndWait" {
