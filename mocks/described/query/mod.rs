@@ -66,7 +66,7 @@ impl Language {
         let condition = match self.syntax {
             Syntax::Airtable => return airtable::parse(&text(value), now),
             Syntax::Hubspot => hubspot::parse(name, value)?,
-            Syntax::Notion => return notion::parse(value),
+            Syntax::Notion => return notion::parse(value, now),
             Syntax::Postgrest => return postgrest::parse(name, &text(value), now),
             Syntax::Odata | Syntax::Sql => sql::parse(&text(value), self.syntax == Syntax::Odata, &self.fields)?,
         };

@@ -2,6 +2,7 @@
 
 use minijinja::Value;
 use minijinja::value::ValueKind;
+use time::{Duration, OffsetDateTime};
 
 use super::{Comparison, Condition, Predicate, Understood, check_depth, join, not};
 use crate::mocks::described::value::{elements, field, is_null, member, members, text, time_in};
@@ -11,21 +12,21 @@ const LIST_TYPES: [&str; 4] = ["multi_select", "people", "relation", "files"];
 const DATE_TYPES: [&str; 3] = ["date", "created_time", "last_edited_time"];
 const OTHER_TYPES: [&str; 4] = ["number", "checkbox", "select", "status"];
 
-pub(super) fn parse(filter: &Value) -> Understood<Predicate> {
-    let condition = nested(filter, 0)?;
+pub(super) fn parse(filter: &Value, now: OffsetDateTime) -> Understood<Predicate> {
+    let condition = nested(filter, now, 0)?;
     Ok(Box::new(move |page| {
         condition(page).ok_or_else(|| "a property that may be the title under another name".to_owned())
     }))
 }
 
-fn nested(filter: &Value, depth: usize) -> Understood<Condition> {
+fn nested(filter: &Value, now: OffsetDateTime, depth: usize) -> Understood<Condition> {
     check_depth(depth)?;
     for word in ["and", "or"] {
         let inner = member(filter, word);
         if !is_null(&inner) {
             let all: Vec<_> = elements(&inner)
                 .iter()
-                .map(|one| nested(one, depth + 1))
+                .map(|one| nested(one, now, depth + 1))
                 .collect::<Understood<_>>()?;
             return Ok(join(word == "and" || all.is_empty(), all));
         }
@@ -44,7 +45,7 @@ fn nested(filter: &Value, depth: usize) -> Understood<Condition> {
     let compares_text = members(tests).iter().any(|(name, _)| !name.ends_with("_empty"));
     let tests: Vec<_> = members(tests)
         .iter()
-        .map(|(name, given)| test(kind, name, given.clone()))
+        .map(|(name, given)| relative_date(kind, name, now).map_or_else(|| test(kind, name, given.clone()), Ok))
         .collect::<Understood<_>>()?;
     if tests.is_empty() {
         return Err("an empty condition".to_owned());
@@ -106,6 +107,26 @@ fn plain(property: &Value) -> Value {
         "people" | "relation" => elements(&content).iter().map(|one| member(one, "id")).collect(),
         _ => first_of(&content, &["name", "start"]).unwrap_or(content),
     }
+}
+
+/// Returns the condition for a name such as `past_week`. It counts whole days in UTC, today among them.
+fn relative_date(kind: &str, name: &str, now: OffsetDateTime) -> Option<Condition> {
+    let (direction, span) = name.split_once('_').filter(|_| DATE_TYPES.contains(&kind))?;
+    let days = Duration::days(match span {
+        "week" => 7,
+        "month" => 30,
+        "year" => 365,
+        _ => return None,
+    });
+    let range = match direction {
+        "past" => now.saturating_sub(days).date()..=now.date(),
+        "next" => now.date()..=now.saturating_add(days).date(),
+        _ => return None,
+    };
+    let day = |own: &Value| Some(time_in(own)?.checked_to_offset(time::UtcOffset::UTC)?.date());
+    Some(Box::new(move |own| {
+        Some(day(own).is_some_and(|day| range.contains(&day)))
+    }))
 }
 
 /// Returns the condition on the plain value of a property.

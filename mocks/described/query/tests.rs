@@ -177,7 +177,12 @@ fn notion_filters() {
         no {"property": "Due", "date": {"after": "2030-01-05"}}
         yes {"property": "Customer", "relation": {"contains": "abcd"}}
         yes {"timestamp": "created_time", "created_time": {"on_or_after": "2030-01-01"}}
-        unknown {"property": "Due", "date": {"past_week": {}}}
+        yes {"property": "Due", "date": {"past_week": {}}}
+        no {"property": "Due", "date": {"next_year": {}}}
+        no {"property": "Paid on", "date": {"past_year": {}}}
+        no {"timestamp": "created_time", "created_time": {"past_week": {}}}
+        yes {"timestamp": "created_time", "created_time": {"past_month": {}}}
+        unknown {"property": "Due", "date": {"this_week": {}}}
         unknown {"property": "Sum", "formula": {"number": {"equals": 1}}}
         yes {"property": "State", "select": {"equals": ["New", "Paid"]}}
         yes {"property": "Order", "title": {"equals": "Order 17"}}
