@@ -113,16 +113,49 @@ fn node_assumptions(options: &DrillOptions, baseline: &Baseline) -> Vec<Assumpti
         let (summary, time) = (&call.request.summary, call.request.arrived?);
         let is_open = baseline.expected[call.main].effect.adds_up() && !summary.modelled;
         let kind = options.insight()?.known_kind_at(time).filter(|_| is_open)?;
-        let is_id = |at: usize, part: &str| at > 0 && part.matches(|c: char| c.is_ascii_digit()).count() > 2;
-        let parts = summary
-            .endpoint
-            .split('/')
-            .enumerate()
-            .map(|(at, part)| if is_id(at, part) { "*" } else { part });
-        Some(format!("{kind}={}", parts.collect::<Vec<_>>().join("/")))
+        Some(format!("{kind}={}", without_ids(&summary.endpoint)))
     };
-    let all: BTreeSet<_> = baseline.calls.iter().filter_map(assumption).collect();
+    let all: BTreeSet<_> = baseline
+        .calls
+        .iter()
+        .filter_map(assumption)
+        .chain(reads_of_tools(options, baseline))
+        .collect();
     all.iter().filter_map(|text| text.parse().ok()).collect()
+}
+
+/// Declares the reads that are not modelled and that only tools make. The mocked model does the same whatever they find.
+fn reads_of_tools(options: &DrillOptions, baseline: &Baseline) -> Vec<String> {
+    let requests = &baseline.run.requests;
+    let is_of_tool = |arrived| {
+        options
+            .insight()
+            .zip(arrived)
+            .is_some_and(|(insight, time)| insight.is_tool_at(time))
+    };
+    let only_tools_read = |text: &String| {
+        text.parse::<Assumption>().is_ok_and(|assumption| {
+            let mut covered = requests
+                .iter()
+                .filter(|request| assumption.covers(&request.summary.endpoint));
+            covered.all(|request| !request.wrote() && is_of_tool(request.arrived))
+        })
+    };
+    let open = requests.iter().filter(|request| {
+        !request.unmodelled.is_empty() && request.summary.endpoint.starts_with("GET ") && is_of_tool(request.arrived)
+    });
+    open.map(|request| format!("read-only={}", without_ids(&request.summary.endpoint)))
+        .filter(only_tools_read)
+        .collect()
+}
+
+fn without_ids(endpoint: &str) -> String {
+    let is_id = |at: usize, part: &str| at > 0 && part.matches(|c: char| c.is_ascii_digit()).count() > 2;
+    let parts = endpoint.split('/').enumerate();
+    let parts: Vec<_> = parts
+        .map(|(at, part)| if is_id(at, part) { "*" } else { part })
+        .collect();
+    parts.join("/")
 }
 
 /// Returns whether what the second run lacked comes back in a later one. If not, the workflow took its event for a known one.

@@ -83,6 +83,13 @@ impl Insight {
         self.nodes_at(time).into_iter().map(role).collect()
     }
 
+    /// Returns whether a model's tool made a call by itself, so that only the model gets the response.
+    pub(crate) fn is_tool_at(&self, time: OffsetDateTime) -> bool {
+        let is_tool =
+            |node: &Node<'_>| self.bundle.members[node.member].flow.connections[node.name()]["ai_tool"].is_array();
+        matches!(&self.nodes_at(time)[..], [node] if is_tool(node))
+    }
+
     /// Returns the name of a node if it is in the drilled workflow.
     pub(crate) fn own_name(node: Node<'_>) -> Option<String> {
         (node.member == 0).then(|| node.name().to_owned())
