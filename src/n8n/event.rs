@@ -8,7 +8,7 @@ use super::fork::{ABSENT, is_fork, output_towards, wanted, wanted_by_script};
 use super::lineage::{comes_from, paths_in};
 use super::payments::accepted;
 use super::reading::{Hint, Step, put, readings};
-use super::values::{usual, value, with_fresh_ids};
+use super::values::{usual, value, with_fresh_ids, with_run};
 
 /// Makes the item that a node gives to those behind it: everything that they read of it, with `{run}` where a value names something.
 ///
@@ -71,6 +71,7 @@ pub(super) fn compared(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> 
 
 /// Adds to an item the fields of a sample, and then all that is read of a node. The first value of a field stays.
 pub(super) fn complete(flow: &Flow, name: &str, mut item: Value, sample: Value) -> Value {
+    let (fixed, texts) = (item.clone(), sample.clone());
     merge(&mut item, sample);
     merge(&mut item, flow.node(name).map_or(Value::Null, usual));
     for (_, read) in flow
@@ -114,18 +115,49 @@ pub(super) fn complete(flow: &Flow, name: &str, mut item: Value, sample: Value) 
     for (path, hint) in all {
         put(&mut item, &path, value(&path, hint));
     }
-    // An id may be made of a whole object, such as a hash of the body.
-    for (path, _) in id_paths(flow, name) {
-        let place = path.iter().try_fold(&mut item, |place, step| match step {
+    keep_texts(&mut item, &texts);
+    let ids: Vec<_> = id_paths(flow, name).into_iter().map(|(path, _)| path).collect();
+    vary_id(&mut item, &ids, &fixed);
+    remove_absent(&mut item);
+    item
+}
+
+/// Puts back each text of a sample in which a node seems to read a field. A script in between may parse it.
+fn keep_texts(item: &mut Value, sample: &Value) {
+    match (item, sample) {
+        (item @ Value::Object(_), Value::String(_)) => item.clone_from(sample),
+        (Value::Object(fields), _) => fields
+            .iter_mut()
+            .for_each(|(name, field)| keep_texts(field, &sample[name])),
+        _ => {}
+    }
+}
+
+fn at<'v>(item: &'v Value, path: &[Step]) -> Option<&'v Value> {
+    path.iter().try_fold(item, |place, step| match step {
+        Step::Field(name) => place.get(name),
+        Step::Element => place.get(0),
+    })
+}
+
+/// Lets an id with these parts differ between two events. The texts in `fixed` decide the event's way, and stay.
+fn vary_id(item: &mut Value, paths: &[Vec<Step>], fixed: &Value) {
+    let varies = |place: &Value| with_run(place, "1") != *place;
+    let has_varying_part = paths.iter().any(|path| at(item, path).is_some_and(varies));
+    for path in paths {
+        let place = path.iter().try_fold(&mut *item, |place, step| match step {
             Step::Field(name) => place.get_mut(name),
             Step::Element => place.get_mut(0),
         });
-        if let Some(Value::Object(fields)) = place.filter(|place| !place.to_string().contains("{run}")) {
-            fields.entry("id").or_insert(json!("{run}"));
+        match place.filter(|place| !varies(place)) {
+            // It may be made of a whole object, such as a hash of the body.
+            Some(Value::Object(fields)) => _ = fields.entry("id").or_insert(json!("{run}")),
+            Some(Value::String(text)) if !has_varying_part && !at(fixed, path).is_some_and(Value::is_string) => {
+                text.insert_str(text.find('@').unwrap_or(text.len()), "{run}");
+            }
+            _ => {}
         }
     }
-    remove_absent(&mut item);
-    item
 }
 
 /// Returns what an `--id` reads of a node's item. It must differ between two events.
@@ -238,6 +270,28 @@ mod tests {
         let (flow, _) = crate::n8n::mending::tests::flow(&nodes, "Shop>Page");
         let event = with_run(&item(&flow, "Shop", &|name| name == "Page"), "310000001");
         assert_eq!(event["body"]["call"], "00000000-0000-4000-8000-000310000001");
+    }
+
+    #[test]
+    fn a_pinned_text_stays_a_text_and_differs_if_it_is_the_id() {
+        let mail = json!({"text": "={{ $json.body.subject }}"});
+        let nodes = json!([
+            {"name": "Shop", "type": "n8n-nodes-base.webhook"},
+            {"name": "Wait", "type": "n8n-nodes-base.noOp", "parameters": mail},
+            {"name": "Ask", "type": "n8n-nodes-base.httpRequest"},
+            {"name": "Mail", "type": "n8n-nodes-base.gmail", "parameters": {"to": "={{ $item(0).$node['Shop'].json.query.name }}"}},
+        ]);
+        let to = |node| json!({"main": [[{"node": node}]]});
+        let connections = json!({"Shop": to("Wait"), "Wait": to("Ask"), "Ask": to("Mail")});
+        let pinned = json!({"Shop": [{"json": {"body": "Subject: Hello"}}]});
+        let mut flow = Flow::new(
+            "",
+            &json!({"nodes": nodes, "connections": connections, "pinData": pinned}),
+        );
+        let event = item(&flow, "Shop", &|_| true);
+        assert_eq!([&event["body"], &event["query"]["name"]], ["Subject: Hello", "Ann"]);
+        flow.also_read = json!(["$json.query.name"]);
+        assert_eq!(item(&flow, "Shop", &|_| true)["query"]["name"], "Ann{run}");
     }
 
     #[test]

@@ -98,9 +98,13 @@ fn readings_in(text: &str) -> Vec<Reading> {
         if text[at + 4..].starts_with(is_name_char) {
             continue;
         }
-        let source = ["$(", "$node[", "$items("]
-            .iter()
-            .find_map(|start_of| text[start..at].strip_prefix(start_of));
+        let chain = &text[start..at];
+        let source = match chain.rsplit_once(").$node[") {
+            Some((_, node)) if chain.starts_with("$item(") => Some(node),
+            _ => ["$(", "$node[", "$items("]
+                .iter()
+                .find_map(|start_of| chain.strip_prefix(start_of)),
+        };
         let node = source.and_then(quoted);
         let (path, hint) = path(&text[at + 4..]);
         let alias = alias(&text[..start]);

@@ -235,7 +235,7 @@ mod tests {
 
     #[test]
     fn two_events_have_different_times() {
-        let sample = value(&[Step::Field("submittedAt".to_owned())], Hint::None);
+        let sample = value(&[Step::Field("startDate".to_owned())], Hint::None);
         let time = |run| OffsetDateTime::parse(with_run(&sample, run).as_str().unwrap(), &Rfc3339).unwrap();
         assert_ne!(time("310000001"), time("310000002"));
     }
