@@ -7,6 +7,7 @@ Without SUITE_FULL, only `order` runs, and with fewer scenarios. `repaired.py` c
 
 import json
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -34,6 +35,10 @@ KNOWN = {
     REPAIRS / "old-sheet.json": {"claim"},
     REPAIRS / "resend.json": {"no-retry", "claim"},
     REPAIRS / "rows.json": {"claim"},
+    # Its second item reads a position that the webhook lacks. That email must still fail, and not go out without the value.
+    REPAIRS / "too-few-items.json": {"claim"},
+    # Google Tasks is not modelled, and only the model gets what its tools list.
+    REPAIRS / "tool-reads.json": {"claim"},
     # If its login fails, n8n passes the node's input on as if it were the result.
     REPAIRS / "whole-node-fails.json": {"claim"},
     CASES / "data-table-guard.json": {"claim"},
@@ -125,7 +130,7 @@ class Repairs(Verdicts):
         expect_in("the claim", "isExecuted ? 'Cancelled'", output.read_text())
         _, output = self.repaired(REPAIRS / "by-position.json", *QUICK)
         own = [node for node in json.loads(output.read_text())["nodes"] if not node["name"].startswith("Record ")]
-        expect("the nodes that read by position", [node["name"] for node in own if "$node[" in json.dumps(node)], [])
+        expect("the nodes that read by position", [node["name"] for node in own if re.search(r"[^.]\$node\[", str(node))], [])
 
     def constant_id(self):
         """the proof rejects a constant key and a constant claim"""

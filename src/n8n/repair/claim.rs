@@ -79,7 +79,8 @@ impl Claim {
         let position = format!("{}.all(0)[$itemIndex].pairedItem.item", reference(&route));
         canvas.rewrite(|node| node == write, |text| text.replace("$itemIndex", &position));
         for source in flow.upstream(write) {
-            let item = format!("{}.all()[{position}]", reference(source));
+            // As before, it fails if that node has fewer items. `all()` would let the write go out without the value.
+            let item = format!("$item({position}).$node[{}]", literal(source));
             canvas.rewrite(|node| node == write, |text| with_item(text, source, &item));
             let is_row = |id: &EventId| id.is_per_item && flow.from(&id.source).contains(source);
             if self.ids().is_some_and(|ids| ids.all.iter().any(is_row)) {
@@ -225,7 +226,7 @@ impl Claim {
 }
 
 /// Returns the JavaScript for whether an item is what a node gives for its error. n8n knows only the usual form, and takes the others for
-/// results. Some nodes, such as ClickUp's, leave `error` undefined.
+/// results. Some nodes, such as Zoom's, leave `error` undefined.
 fn is_error(node: &Value) -> String {
     let own: &[&str] = match service(node) {
         "discord" => &["description"],

@@ -38,7 +38,7 @@ pub(super) fn with_reference(text: &str, old: &str, new: &str) -> String {
     })
 }
 
-/// Puts an item in the place of each `$node[…]` that reads a node's item by position.
+/// Puts an item in the place of each `$node[…]` that reads a node's item by position. One behind `$item(0).` has its own.
 pub(super) fn with_item(text: &str, node: &str, item: &str) -> String {
     let forms = [
         format!("$node[{}]", literal(node)),
@@ -49,7 +49,11 @@ pub(super) fn with_item(text: &str, node: &str, item: &str) -> String {
     let all = forms
         .iter()
         .flat_map(|form| parts.map(|part| (format!("{form}{part}"), format!("{item}{part}"))));
-    all.fold(text.to_owned(), |text, (old, new)| text.replace(&old, &new))
+    all.fold(text.to_owned(), |text, (old, new)| {
+        let own = format!(").{old}");
+        let others: Vec<_> = text.split(&own).map(|part| part.replace(&old, &new)).collect();
+        others.join(&own)
+    })
 }
 
 #[cfg(test)]
@@ -76,10 +80,10 @@ mod tests {
 
     #[test]
     fn only_an_item_by_position_is_replaced() {
-        let text = r#"$node["Rows"].json.a + $node.Rows.binary + $node['Rows'].runIndex"#;
+        let text = r#"$node["Rows"].json.a + $node.Rows.binary + $node['Rows'].runIndex + $item(0).$node['Rows'].json"#;
         assert_eq!(
             with_item(text, "Rows", "it"),
-            "it.json.a + it.binary + $node['Rows'].runIndex"
+            "it.json.a + it.binary + $node['Rows'].runIndex + $item(0).$node['Rows'].json"
         );
     }
 
