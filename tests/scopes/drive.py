@@ -148,7 +148,7 @@ def workers(name, made):
         files = [f"workers-{file}.mjs" for file in range(WORKERS)]
         for file in files:
             shutil.copy(HERE / "node" / "workers.mjs", folder / file)
-        command = ["node", "--test", f"--test-concurrency={WORKERS}", *files]
+        command = ["node", "--test", "--test-reporter=tap", f"--test-concurrency={WORKERS}", *files]
     env = {key: value for key, value in os.environ.items() if not key.startswith("ACKDROP_")} | {"SEEN": seen, "PYTHONDONTWRITEBYTECODE": "1"}
 
     ended = subprocess.run(command, cwd=folder, env=env, capture_output=True, text=True, timeout=120, check=False)
