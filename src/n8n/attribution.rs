@@ -71,10 +71,7 @@ impl Insight {
 
     pub(super) fn roles_at(&self, time: OffsetDateTime) -> Vec<NodeRole> {
         // A model may call the sub-workflow of a node as its tool.
-        let is_tool = self
-            .all_at(time)
-            .iter()
-            .any(|node| self.bundle.members[node.member].flow.connections[node.name()]["ai_tool"].is_array());
+        let is_tool = self.all_at(time).iter().any(|node| self.is_tool(node));
         let role = |node: Node<'_>| NodeRole {
             name: node.name().to_owned(),
             retries: node.json["retryOnFail"] == true,
@@ -83,11 +80,13 @@ impl Insight {
         self.nodes_at(time).into_iter().map(role).collect()
     }
 
+    fn is_tool(&self, node: &Node<'_>) -> bool {
+        self.bundle.members[node.member].flow.connections[node.name()]["ai_tool"].is_array()
+    }
+
     /// Returns whether a model's tool made a call by itself, so that only the model gets the response.
     pub(crate) fn is_tool_at(&self, time: OffsetDateTime) -> bool {
-        let is_tool =
-            |node: &Node<'_>| self.bundle.members[node.member].flow.connections[node.name()]["ai_tool"].is_array();
-        matches!(&self.nodes_at(time)[..], [node] if is_tool(node))
+        matches!(&self.nodes_at(time)[..], [node] if self.is_tool(node))
     }
 
     /// Returns the name of a node if it is in the drilled workflow.
@@ -102,13 +101,11 @@ impl Insight {
             self.all_at(time),
             &self.bundle.members[0],
         );
-        let is_tool =
-            |node: &Node<'_>| self.bundle.members[node.member].flow.connections[node.name()]["ai_tool"].is_array();
         let callers = all
             .iter()
             .filter(|node| member.calls.contains_key(node.name()) && !is_claim_node(node.json));
         let agents = all.iter().filter(|node| kind(node.json).contains("langchain"));
-        let places: Vec<_> = match all.iter().find(|node| is_tool(node)) {
+        let places: Vec<_> = match all.iter().find(|node| self.is_tool(node)) {
             // An agent of the third version pauses while its tool runs.
             Some(tool) => agents.chain(callers).copied().chain(self.agent_of(*tool)).collect(),
             None => [&write]
@@ -127,7 +124,7 @@ impl Insight {
             Some(Site {
                 trigger: entry.node.clone(),
                 node: node.name().to_owned(),
-                write: Self::own_name(write).filter(|_| !all.iter().any(is_tool)),
+                write: Self::own_name(write).filter(|_| !all.iter().any(|node| self.is_tool(node))),
             })
         };
         { places }.find_map(site)
