@@ -7,7 +7,7 @@
 //!   `store` (guards), `plan` (triggers) and `sweepers`.
 //! - What runs: `bundle` (the workflows of one drill), `credentials`, `seeds`, `copy` (their JSON) and `stage` (the state before a run).
 //! - Reaching the writes: `rehearsal`, with `mending` before a run, and `obstacles`, `dead_ends` and `replacing` after one.
-//!   Each [`Change`] is reported.
+//!   `parameters` has the values that they fill in. Each [`Change`] is reported.
 //! - n8n itself: `install`, `process`, `api`, `control`, `watch` (the executions of a run) and `execution`.
 //! - For the report: `insight`, `attribution` (the node of a call), `doubts` and `advice`.
 //! - For `ackdrop fix`: `repair` patches a file, and `claims` recognises the nodes that it has added.
@@ -35,6 +35,7 @@ mod lineage;
 mod mending;
 mod node_type;
 mod obstacles;
+mod parameters;
 mod payments;
 mod plan;
 mod process;

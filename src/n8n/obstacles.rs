@@ -9,8 +9,8 @@ use super::event::item;
 use super::execution::Execution;
 use super::flow::{Flow, continues, service, short_kind, text};
 use super::fork::{is_fork, output_towards};
-use super::mending::{accept_any_value, fix_values, replace_ids};
 use super::node_type::NodeTypes;
+use super::parameters::{accept_any_value, fix_values, replace_ids};
 use super::plan::calls_workflow;
 
 /// Lets a node that failed give its error as an item.
