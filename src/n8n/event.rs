@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 
 use super::claims::{FIELD, is_record};
-use super::flow::Flow;
+use super::flow::{Flow, short_kind};
 use super::fork::{ABSENT, is_fork, output_towards, wanted, wanted_by_script};
 use super::lineage::{comes_from, paths_in};
 use super::payments::accepted;
 use super::reading::{Hint, Step, put, readings};
-use super::values::{usual, value, with_fresh_ids, with_run};
+use super::values::{fresh_text, usual, value, with_fresh_ids, with_run};
 
 /// Makes the item that a node gives to those behind it: everything that they read of it, with `{run}` where a value names something.
 ///
@@ -72,8 +72,9 @@ pub(super) fn compared(flow: &Flow, name: &str, aims: &dyn Fn(&str) -> bool) -> 
 /// Adds to an item the fields of a sample, and then all that is read of a node. The first value of a field stays.
 pub(super) fn complete(flow: &Flow, name: &str, mut item: Value, sample: Value) -> Value {
     let (fixed, texts) = (item.clone(), sample.clone());
+    let usual = flow.node(name).map_or(Value::Null, usual);
     merge(&mut item, sample);
-    merge(&mut item, flow.node(name).map_or(Value::Null, usual));
+    merge(&mut item, usual.clone());
     for (_, read) in flow
         .passed_on
         .iter()
@@ -109,7 +110,7 @@ pub(super) fn complete(flow: &Flow, name: &str, mut item: Value, sample: Value) 
             put(&mut item, &path, json!(elements));
         }
     }
-    let mut all = read_of(flow, name);
+    let mut all = [id_paths(flow, name), read_of(flow, name)].concat();
     // Where a mail is sent to must be an address, whatever its name is. A type that any reader asks for comes before a guess.
     all.sort_by_key(|(_, hint)| (*hint != Hint::Address, *hint == Hint::None));
     for (path, hint) in all {
@@ -117,7 +118,12 @@ pub(super) fn complete(flow: &Flow, name: &str, mut item: Value, sample: Value) 
     }
     keep_texts(&mut item, &texts);
     let ids: Vec<_> = id_paths(flow, name).into_iter().map(|(path, _)| path).collect();
-    vary_id(&mut item, &ids, &fixed);
+    // A text decides the event's way, or its service sends the same with many events, such as Stripe's `type`.
+    let stays = |path: &[Step]| {
+        let is_constant = |text: &Value| text.is_string() && !varies(text) && *text != value(path, Hint::None);
+        at(&fixed, path).is_some_and(Value::is_string) || at(&usual, path).is_some_and(is_constant)
+    };
+    vary_id(&mut item, &ids, stays);
     remove_absent(&mut item);
     item
 }
@@ -140,9 +146,12 @@ fn at<'v>(item: &'v Value, path: &[Step]) -> Option<&'v Value> {
     })
 }
 
-/// Lets an id with these parts differ between two events. The texts in `fixed` decide the event's way, and stay.
-fn vary_id(item: &mut Value, paths: &[Vec<Step>], fixed: &Value) {
-    let varies = |place: &Value| with_run(place, "1") != *place;
+fn varies(value: &Value) -> bool {
+    with_run(value, "1") != *value
+}
+
+/// Lets an id with these parts differ between two events, but for the texts that must stay.
+fn vary_id(item: &mut Value, paths: &[Vec<Step>], stays: impl Fn(&[Step]) -> bool) {
     let has_varying_part = paths.iter().any(|path| at(item, path).is_some_and(varies));
     for path in paths {
         let place = path.iter().try_fold(&mut *item, |place, step| match step {
@@ -152,9 +161,7 @@ fn vary_id(item: &mut Value, paths: &[Vec<Step>], fixed: &Value) {
         match place.filter(|place| !varies(place)) {
             // It may be made of a whole object, such as a hash of the body.
             Some(Value::Object(fields)) => _ = fields.entry("id").or_insert(json!("{run}")),
-            Some(Value::String(text)) if !has_varying_part && !at(fixed, path).is_some_and(Value::is_string) => {
-                text.insert_str(text.find('@').unwrap_or(text.len()), "{run}");
-            }
+            Some(Value::String(text)) if !has_varying_part && !stays(path) => *text = fresh_text(text),
             _ => {}
         }
     }
@@ -163,12 +170,24 @@ fn vary_id(item: &mut Value, paths: &[Vec<Step>], fixed: &Value) {
 /// Returns what an `--id` reads of a node's item. It must differ between two events.
 fn id_paths(flow: &Flow, name: &str) -> Vec<(Vec<Step>, Hint)> {
     let mut all = Vec::new();
+    let has_no_event = |node: &Value| {
+        matches!(
+            short_kind(node),
+            "scheduleTrigger" | "cron" | "interval" | "manualTrigger"
+        )
+    };
+    let may_be_row = || {
+        flow.upstream(name)
+            .into_iter()
+            .filter_map(|node| flow.node(node))
+            .any(has_no_event)
+    };
     for reading in readings(&flow.also_read) {
-        // Without a node, it is the trigger's.
-        let is_own = reading
-            .node
-            .as_deref()
-            .map_or_else(|| flow.before(name).is_empty(), |node| node == name);
+        let is_own = match &reading.node {
+            Some(node) => node == name,
+            // It is the trigger's, or a column of the row that a schedule reads.
+            None => flow.before(name).is_empty() || (reading.path.len() == 1 && may_be_row()),
+        };
         all.extend(is_own.then_some((reading.path, reading.hint)));
     }
     all
@@ -176,7 +195,7 @@ fn id_paths(flow: &Flow, name: &str) -> Vec<(Vec<Step>, Hint)> {
 
 /// Returns all that the workflow reads of a node's item.
 fn read_of(flow: &Flow, name: &str) -> Vec<(Vec<Step>, Hint)> {
-    let mut all = id_paths(flow, name);
+    let mut all = Vec::new();
     for (reader, node) in flow.by_name().into_iter().filter(|(_, node)| !is_record(node)) {
         for reading in readings(&node["parameters"]) {
             all.extend(
@@ -318,6 +337,42 @@ mod tests {
             json!({"email": "{run}@x", "ref": "@x{run}", "other": "@x"})
         );
         assert_eq!(event["body"], json!({"id": "{run}"}));
+    }
+
+    #[test]
+    fn what_a_service_sends_with_many_events_is_no_id() {
+        for (kind, parameters, field, wanted) in [
+            (
+                "stripeTrigger",
+                json!({"events": ["invoice.paid"]}),
+                "type",
+                "invoice.paid",
+            ),
+            ("slackTrigger", json!({}), "channel", "C0123456789"),
+            ("chatTrigger", json!({}), "action", "sendMessage"),
+            (
+                "formTrigger",
+                json!({"formFields": {"values": [{"fieldLabel": "Name"}]}}),
+                "Name",
+                "Ann{run}",
+            ),
+        ] {
+            let (mut flow, _) = crate::n8n::mending::tests::flow(&[("Start", kind, parameters)], "");
+            flow.also_read = json!([format!("$json.{field}")]);
+            assert_eq!(item(&flow, "Start", &|_| true)[field], wanted);
+        }
+    }
+
+    #[test]
+    fn the_row_that_a_schedule_reads_has_the_column_of_an_id() {
+        let nodes = [
+            ("Tick", "scheduleTrigger", json!({})),
+            ("Rows", "googleSheets", json!({})),
+        ];
+        let (mut flow, _) = crate::n8n::mending::tests::flow(&nodes, "Tick>Rows");
+        flow.also_read = json!(["$json.name", "$json.body.id"]);
+        assert_eq!(item(&flow, "Rows", &|_| true), json!({"name": "Ann{run}"}));
+        assert!(super::read_paths(&flow, "Rows").is_empty());
     }
 
     #[test]

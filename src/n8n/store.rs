@@ -355,16 +355,27 @@ impl<'g> Guards<'g> {
                     .any(removes))
     }
 
-    /// Returns whether the workflow adds to the store that a node reads. Then finding nothing there is the normal case.
-    pub(super) fn is_log(self, reader: &'g str) -> bool {
-        let adds = |node: &Value| {
+    /// Iterates over the nodes that add to the store that a node reads.
+    fn adders(self, reader: &'g str) -> impl Iterator<Item = &'g str> {
+        let adds = move |node: &Value| {
             matches!(
                 self.types.text(node, "operation").as_str(),
                 "append" | "create" | "insert" | "upload" | "createFromText"
             )
         };
         self.writers(reader)
-            .filter_map(|writer| self.flow.node(writer))
-            .any(adds)
+            .filter(move |writer| self.flow.node(writer).is_some_and(adds))
+    }
+
+    /// Returns whether the workflow adds to the store that a node reads. Then finding nothing there is the normal case.
+    pub(super) fn is_log(self, reader: &'g str) -> bool {
+        self.adders(reader).next().is_some()
+    }
+
+    /// Returns whether a node lists the work of a trigger: nothing adds to its store, or only other triggers do, and the work is marked.
+    pub(super) fn lists_work(self, trigger: &str, reader: &'g str) -> bool {
+        let is_queue =
+            || self.skips_marked(reader) && !self.adders(reader).any(|adder| self.flow.leads(trigger, adder));
+        self.flow.leads(trigger, reader) && (!self.is_log(reader) || is_queue())
     }
 }

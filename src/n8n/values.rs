@@ -62,11 +62,32 @@ pub(super) fn with_fresh_ids(item: &Value) -> Value {
 
 /// Puts the run into an id, and keeps its form: a UUID stays one, and a prefix stays in front.
 fn fresh(id: &str) -> String {
-    let is_uuid = id.len() == 36 && id.is_ascii() && id.matches('-').count() == 4;
-    match is_uuid {
+    match is_uuid(id) {
         true => format!("{}{{run}}", &id[..36 - RUN_NUMBER.len()]),
         false => format!("{}{{run}}", id.trim_end_matches(|c: char| c.is_ascii_digit())),
     }
+}
+
+/// Puts the run into a text, and keeps its form: an address, a time, a UUID and the JSON of an object stay what they are.
+pub(super) fn fresh_text(text: &str) -> String {
+    if OffsetDateTime::parse(text, &Rfc3339).is_ok() {
+        let (seconds, rest) = text.split_at("2030-01-01T00:00:00".len());
+        let zone = rest.trim_start_matches(|c: char| c == '.' || c.is_ascii_digit());
+        return format!("{seconds}.{{run}}{zone}");
+    }
+    if let Ok(Value::Object(mut fields)) = serde_json::from_str(text) {
+        fields.insert("ackdrop".to_owned(), json!("{run}"));
+        return Value::Object(fields).to_string();
+    }
+    match text.split_once('@') {
+        Some((local, host)) => format!("{local}{{run}}@{host}"),
+        None if is_uuid(text) => fresh(text),
+        None => format!("{text}{{run}}"),
+    }
+}
+
+fn is_uuid(text: &str) -> bool {
+    text.len() == 36 && text.is_ascii() && text.matches('-').count() == 4
 }
 
 fn run_number() -> Value {
@@ -231,7 +252,24 @@ mod tests {
     use time::OffsetDateTime;
     use time::format_description::well_known::Rfc3339;
 
-    use super::{Hint, Step, value, with_run, words};
+    use super::{Hint, Step, fresh_text, value, with_run, words};
+
+    #[test]
+    fn a_text_keeps_its_form_when_it_gets_the_run() {
+        for (text, wanted) in [
+            ("2030-01-05T09:00:00Z", "2030-01-05T09:00:00.{run}Z"),
+            ("2030-01-05T09:00:00.120-05:00", "2030-01-05T09:00:00.{run}-05:00"),
+            (r#"{"to": "a@b"}"#, r#"{"to":"a@b","ackdrop":"{run}"}"#),
+            ("ann@example.com", "ann{run}@example.com"),
+            (
+                "00000000-0000-4000-8000-000310000001",
+                "00000000-0000-4000-8000-000{run}",
+            ),
+            ("Order 17", "Order 17{run}"),
+        ] {
+            assert_eq!(fresh_text(text), wanted);
+        }
+    }
 
     #[test]
     fn two_events_have_different_times() {

@@ -183,10 +183,9 @@ pub(super) fn find(
         _ => {
             let mut candidates: Vec<_> = paths.iter().filter(|path| names_something(path)).collect();
             if candidates.is_empty() {
-                candidates = paths
-                    .iter()
-                    .filter(|path| !UNSTABLE.iter().any(|word| script(path).contains(word)))
-                    .collect();
+                let is_unstable =
+                    |script: &str| UNSTABLE.iter().chain(&["row_number"]).any(|word| script.contains(word));
+                candidates = paths.iter().filter(|path| !is_unstable(&script(path))).collect();
             }
             candidates.sort_by_key(|path| !names_event(path));
             Err(unclear(candidates.into_iter().map(script).collect()))
@@ -282,7 +281,7 @@ fn work_list<'g>(guards: Guards<'g>, trigger: &str, write: &str) -> Option<&'g s
             let is_list = matches!(operation.as_str(), "read" | "getAll" | "search" | "list")
                 || uses_server(json)
                 || service(json) == "dataTable";
-            is_list && own.reads && guards.flow.leads(trigger, node) && !guards.is_log(node)
+            is_list && own.reads && guards.lists_work(trigger, node)
         })
     };
     let all: Vec<_> = guards.flow.upstream(write).into_iter().filter(lists).collect();

@@ -50,6 +50,7 @@ pub(super) fn with_item(text: &str, node: &str, item: &str) -> String {
         .iter()
         .flat_map(|form| parts.map(|part| (format!("{form}{part}"), format!("{item}{part}"))));
     all.fold(text.to_owned(), |text, (old, new)| {
+        let text = text.replace(&format!("$item($itemIndex).{old}"), &new);
         let own = format!(").{old}");
         let others: Vec<_> = text.split(&own).map(|part| part.replace(&old, &new)).collect();
         others.join(&own)
@@ -84,6 +85,10 @@ mod tests {
         assert_eq!(
             with_item(text, "Rows", "it"),
             "it.json.a + it.binary + $node['Rows'].runIndex + $item(0).$node['Rows'].json"
+        );
+        assert_eq!(
+            with_item("$item($itemIndex).$node['Rows'].json", "Rows", "it"),
+            "it.json"
         );
     }
 

@@ -307,15 +307,19 @@ fn condition(given: &Value) -> Option<(String, Value)> {
         "isEmpty" | "is_empty" => Value::Null,
         "isTrue" => json!(true),
         "isFalse" => json!(false),
-        "gt" => number.map_or_else(
+        "gt" | "after" | "on_or_after" => number.map_or_else(
             || json!("2099-01-01T09:00:00Z"),
             |number| json!(number.saturating_add(1)),
         ),
-        "lt" | "before" => number.map_or_else(
+        "lt" | "before" | "on_or_before" => number.map_or_else(
             || json!("2020-01-01T09:00:00Z"),
             |number| json!(number.saturating_sub(1)),
         ),
         "neq" | "does_not_equal" | "isNotEmpty" | "is_not_empty" => json!("new"),
+        // Notion counts today both as past and as next.
+        span if span.starts_with("past_") || span.starts_with("next_") => {
+            json!(OffsetDateTime::now_utc().date().to_string())
+        }
         _ => return None,
     };
     Some((if column.is_empty() { "id".to_owned() } else { column }, value))
@@ -382,6 +386,10 @@ mod tests {
             (
                 filters(json!({"key": "State|select", "condition": "equals", "selectValue": "Open"})),
                 json!({"State|select": "Open"}),
+            ),
+            (
+                filters(json!({"key": "Due|date", "condition": "past_week"})),
+                json!({"Due|date": time::OffsetDateTime::now_utc().date().to_string()}),
             ),
         ] {
             assert_eq!(
