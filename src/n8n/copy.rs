@@ -1,5 +1,7 @@
 //! The JSON that n8n gets for a workflow: its triggers behind webhooks, its replaced nodes, and what a scenario needs besides.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
 use super::bundle::{Bundle, Member};
@@ -201,8 +203,11 @@ pub(super) fn primer(member: &Member, at: usize, key: &str) -> Option<Value> {
 fn body(mut flow: Flow, mut settings: Value) -> Value {
     let own = &flow.original["settings"];
     settings["executionOrder"] = json!(own["executionOrder"].as_str().unwrap_or("v1"));
-    if own["timezone"].is_string() {
-        settings["timezone"] = own["timezone"].clone();
+    for setting in ["timezone", "binaryMode"]
+        .into_iter()
+        .filter(|setting| own[setting].is_string())
+    {
+        settings[setting] = own[setting].clone();
     }
     for node in &mut flow.nodes {
         // Remove Duplicates keeps its history by id, and a file may have none or one twice.
@@ -281,14 +286,17 @@ fn add_webhook(flow: &mut Flow, purpose: &str, path: &str, mut parameters: Value
     name
 }
 
-/// Returns the files of a sample item.
+/// Returns the files of a sample item. They differ, or a workflow that uploads each would seem to upload one several times.
 fn files(member: &Member) -> Value {
-    let file = json!({"mimeType": "text/plain", "fileName": "file.txt", "fileExtension": "txt", "data": "T3JkZXIK"});
-    member
-        .file_names()
-        .into_iter()
-        .map(|name| (name, file.clone()))
-        .collect()
+    let file = |(number, name): (usize, String)| {
+        let (file_name, data) = (
+            format!("file{number}.txt"),
+            STANDARD.encode(format!("Order {number}\n")),
+        );
+        let file = json!({"mimeType": "text/plain", "fileName": file_name, "fileExtension": "txt", "data": data});
+        (name, file)
+    };
+    (1..).zip(member.file_names()).map(file).collect()
 }
 
 /// Returns a script that gives a sample for each item. A field that the item has in the same form keeps its value, unless a fork wants another.

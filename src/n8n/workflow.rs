@@ -234,7 +234,9 @@ impl Workflow {
             Start::Trigger => last = Some(watch.deliver(bundle, 0, self.timeout).await?),
             Start::Retry => last = watch.retry(self.timeout).await?,
             Start::Sweepers => {
-                for sweeper in 1..bundle.entries.len() {
+                // After a kill, the others wait for the next sweep.
+                let kills = self.n8n.kills();
+                for sweeper in (1..bundle.entries.len()).take_while(|_| self.n8n.kills() == kills) {
                     last = Some(watch.deliver(bundle, sweeper, self.timeout).await?);
                 }
             }

@@ -107,6 +107,11 @@ class Verdicts(files.Drills):
         expect("the emails", {scenario: counts[0] for scenario, counts in table.items()}, {"1:no-answer": 1, "1:killed": 2})
         expect_verdict(code, report, 1, "duplicate")
 
+    def killed_sweeper(self):
+        """when n8n is killed in one sweeper, the next one waits for its restart"""
+        _, report, table = self.run(lab.HERE / "files" / "two-sweepers.json", "--only=2:killed")
+        expect(f"the scenarios, with {report['findings']}", list(table), ["2:killed"])
+
     def prerequisites(self):
         """a node writes although it reads first, needs a credential of a certain form, or checks its sample values"""
         source = lab.HERE / "files" / "prerequisites.json"
@@ -161,7 +166,7 @@ def main():
     binary, installed, postgres, *names = sys.argv[1:]
     with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-verdicts.") as folder:
         verdicts = Verdicts(here, installed, folder)
-        for name in names or ("known", "crash", "prerequisites", "sweeper", "resending_sweeper", "interrupted"):
+        for name in names or ("known", "crash", "killed_sweeper", "prerequisites", "sweeper", "resending_sweeper", "interrupted"):
             case = getattr(verdicts, name)
             files.passes(f"workflow files, {name}: {case.__doc__}", case)
     sys.exit(bool(files.FAILED))
