@@ -124,6 +124,14 @@ class Repairs(Verdicts):
             expect("exit code and output", (done.returncode, output.exists()), (2, False))
             expect_in("the candidates", f"--id '{candidate}'", done.stderr)
 
+    def outbox(self):
+        """the rows that one trigger adds are the events of a schedule, and the id may be a column that no node reads"""
+        done, _, _ = self.fix(REPAIRS / "outbox.json", *QUICK)
+        expect("the candidates", re.findall(r"--id '(.*)'", done.stderr), ["$json.email", "$json.reply"])
+        _, output = self.repaired(REPAIRS / "outbox.json", "--id", "$json.ticket", *QUICK)
+        for event_id in ("$('Ready').item.json.ticket", "$('Question').first().json.body.message_id"):
+            expect_in("the claims", event_id, output.read_text())
+
     def expressions(self):
         """two triggers have jobs of their own, and no item is read by its position behind a claim"""
         _, output = self.repaired(REPAIRS / "two-triggers.json", *QUICK)
@@ -192,6 +200,16 @@ class Repairs(Verdicts):
         _, report, output = self.fix(source, *QUICK)
         expect("result and output", (report["result"], output.exists()), ("no-repair", False))
         expect_in("the reason", "Make it a Tools Agent", str(report["notes"]))
+
+    def combined_binary_mode(self):
+        """a workflow whose expressions get items in another form is told why it gets no claim"""
+        workflow = json.loads((CASES / "stripe-trigger-mails.json").read_text())
+        workflow["settings"]["binaryMode"] = "combined"
+        source = self.folder / "combined.json"
+        source.write_text(json.dumps(workflow))
+        done, _, output = self.fix(source, *QUICK)
+        expect("exit code and output", (done.returncode, output.exists()), (2, False))
+        expect_in("the reason", 'binary mode "combined"', done.stderr)
 
     def doubts(self):
         """a repeat that may be a duplicate gets a claim, and a failure that nobody would notice goes to review"""
@@ -268,6 +286,7 @@ def main():
         "twice",
         "unclear_id",
         "ids",
+        "outbox",
         "expressions",
         "constant_id",
         "mcp_server",
@@ -277,6 +296,7 @@ def main():
         "no_waiting",
         "old_http_tools",
         "older_agent",
+        "combined_binary_mode",
         "doubts",
         "error_items",
         "digest",

@@ -216,6 +216,9 @@ impl Fix {
             RepairError::NoSelfCalls => {
                 "claims need a workflow that may call itself. In its settings, let \"This workflow can be called by\" include it".to_owned()
             }
+            RepairError::CombinedBinaryMode => {
+                "claims do not work in the binary mode \"combined\". In the workflow's settings, choose \"separate\"".to_owned()
+            }
             RepairError::AmbiguousId(triggers) => {
                 let example = |trigger: &String| format!("\n  --id {}", quoted(&printable(&format!("{trigger}.item.json.FIELD"))));
                 let examples: String = triggers.iter().map(example).collect();

@@ -106,4 +106,6 @@ pub(crate) enum RepairError {
     AmbiguousId(Vec<String>),
     /// Its settings do not let it call itself.
     NoSelfCalls,
+    /// In this mode, expressions get items without `json` and `pairedItem`, which a claim reads.
+    CombinedBinaryMode,
 }

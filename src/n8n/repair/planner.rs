@@ -366,6 +366,9 @@ impl Planner<'_> {
             if settings["callerPolicy"] == "none" || (settings["callerPolicy"] == "workflowsFromAList" && !is_listed) {
                 return Err(RepairError::NoSelfCalls);
             }
+            if settings["binaryMode"] == "combined" {
+                return Err(RepairError::CombinedBinaryMode);
+            }
             self.claims.iter().for_each(|claim| claim.add_to(&mut self.canvas));
             if !self.canvas.nodes().any(uses_claims) {
                 logic::add(
