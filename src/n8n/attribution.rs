@@ -84,9 +84,9 @@ impl Insight {
         self.bundle.members[node.member].flow.connections[node.name()]["ai_tool"].is_array()
     }
 
-    /// Returns whether a model's tool made a call by itself, so that only the model gets the response. A script may act on it.
+    /// Returns whether a model's tool made a call by itself, so that only the model gets the response.
     pub(crate) fn is_tool_at(&self, time: OffsetDateTime) -> bool {
-        matches!(&self.nodes_at(time)[..], [node] if self.is_tool(node) && short_kind(node.json) != "toolCode")
+        matches!(&self.nodes_at(time)[..], [node] if self.is_tool(node))
     }
 
     /// Returns the name of a node if it is in the drilled workflow.

@@ -203,11 +203,8 @@ pub(super) fn primer(member: &Member, at: usize, key: &str) -> Option<Value> {
 fn body(mut flow: Flow, mut settings: Value) -> Value {
     let own = &flow.original["settings"];
     settings["executionOrder"] = json!(own["executionOrder"].as_str().unwrap_or("v1"));
-    for setting in ["timezone", "binaryMode"]
-        .into_iter()
-        .filter(|setting| own[setting].is_string())
-    {
-        settings[setting] = own[setting].clone();
+    if own["timezone"].is_string() {
+        settings["timezone"] = own["timezone"].clone();
     }
     for node in &mut flow.nodes {
         // Remove Duplicates keeps its history by id, and a file may have none or one twice.
