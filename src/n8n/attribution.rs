@@ -94,7 +94,8 @@ impl Insight {
         (node.member == 0).then(|| node.name().to_owned())
     }
 
-    /// Returns where the drilled workflow makes the call of this time. That of a tool is its agent, because only the agent has items.
+    /// Returns where the drilled workflow makes the call of this time. That of a tool or a model is its agent, because only
+    /// the agent has items.
     pub(crate) fn site_at(&self, time: OffsetDateTime) -> Option<Site> {
         let (write, all, member) = (
             *self.nodes_at(time).first()?,
@@ -113,6 +114,7 @@ impl Insight {
                 .chain(callers)
                 .copied()
                 .chain(self.starter_of(write))
+                .chain(agents.copied())
                 .collect(),
         };
         let places = places

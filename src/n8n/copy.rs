@@ -9,7 +9,7 @@ use super::change::{Change, ChangeKind};
 use super::control::Control;
 use super::event::compared;
 use super::execution::ADDED;
-use super::flow::{Flow, name, service, short_kind};
+use super::flow::{Flow, name, service, short_kind, text};
 use super::fork::output_towards;
 use super::seeds::{expressions, table_name};
 use super::store::{is_unseen, keeps_history};
@@ -135,12 +135,23 @@ pub(super) fn copy(bundle: &Bundle, at: usize, variant: &Variant, target: &Targe
         // A webhook for several methods has an output for each.
         let output = output_towards(&flow, &entry.node, &|node| member.is_aim(node))
             .or_else(|| output_towards(&flow, &entry.node, &|_| true));
+        let is_called = bundle
+            .members
+            .iter()
+            .any(|caller| caller.calls.values().any(|callee| *callee == at));
+        let for_callers = flow
+            .node(&entry.node)
+            .filter(|node| is_called && short_kind(node) == "executeWorkflowTrigger")
+            .cloned();
         swap_trigger(
             &mut flow,
             (&entry.node, output.unwrap_or_default()),
             &Target::path(target.key, number),
             &files,
         );
+        for_callers
+            .into_iter()
+            .for_each(|trigger| keep_callable(&mut flow, trigger));
     }
     for idle in &member.idle {
         flow.add(idle, "n8n-nodes-base.noOp", 1.0, &json!({}));
@@ -270,6 +281,21 @@ fn swap_trigger(flow: &mut Flow, (trigger, output): (&str, usize), path: &str, f
     flow.replace(trigger, "n8n-nodes-base.code", 2.0, json!({"jsCode": script}), output);
     let webhook = add_webhook(flow, trigger, path, response);
     flow.lead(&webhook, "main", &[trigger.to_owned()]);
+}
+
+/// Lets the calls of a workflow still arrive after its trigger for callers was swapped. Their items pass as they are.
+fn keep_callable(flow: &mut Flow, mut trigger: Value) {
+    let (swapped, added) = (
+        name(&trigger).to_owned(),
+        json!(format!("{ADDED}call {}", name(&trigger))),
+    );
+    if let Some(script) = flow.node_mut(&swapped).map(|node| &mut node["parameters"]["jsCode"]) {
+        let pass = "return $input.all().map((input, item) => ({...input, pairedItem: {item}}));";
+        *script = json!(format!("if ($prevNode.name === {added}) {pass}\n{}", text(script)));
+    }
+    trigger["name"] = added;
+    flow.lead(name(&trigger), "main", &[swapped]);
+    flow.nodes.push(trigger);
 }
 
 fn add_webhook(flow: &mut Flow, purpose: &str, path: &str, mut parameters: Value) -> String {

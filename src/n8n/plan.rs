@@ -324,7 +324,7 @@ impl Library {
             let is_missing = calls_workflow(node) && self.callee(workflow, node).is_none();
             node["disabled"] != true
                 && !self.types.is_trigger(node)
-                && (!self.types.knows(node) || is_missing || self.types.writes(node))
+                && (!self.types.knows(node) || is_missing || self.types.writes(node) || has_script_with_request(node))
         };
         let nothing = format!("nothing behind \"{trigger}\" writes to a service");
         match original.iter().find(is_opaque) {
@@ -335,6 +335,23 @@ impl Library {
             None => NoCase::Skipped(format!("{nothing}, so nothing can happen twice")),
         }
     }
+}
+
+/// Returns whether a node's script may send a request by itself.
+fn has_script_with_request(node: &Value) -> bool {
+    const CLIENTS: [&str; 8] = [
+        "helpers.httpRequest",
+        "helpers.request",
+        "fetch(",
+        "axios",
+        "http.request",
+        "https.request",
+        "requests.",
+        "urllib",
+    ];
+    let parameters = node["parameters"].to_string();
+    matches!(short_kind(node), "code" | "toolCode" | "function" | "functionItem")
+        && CLIENTS.iter().any(|client| parameters.contains(client))
 }
 
 /// Returns whether a node calls a stored workflow.

@@ -8,6 +8,7 @@ Without SUITE_FULL, only `order` runs, and with fewer scenarios. `repaired.py` c
 import json
 import pathlib
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -170,6 +171,13 @@ class Repairs(Verdicts):
         expect_in("what the tool reads", "$('Record Announce')", str(nodes["Send mail"]))
         expect("the subject", nodes["Send mail call"]["subject"], "=Order {{ $json.subject }}")
 
+    def called_agent(self):
+        """a sub-workflow that is drilled alone can call itself for its claims, and a swallowed failure of its model goes to review"""
+        report, _ = self.repaired(REPAIRS / "called-agent.json", *QUICK)
+        expect("the claims", sorted(change["node"] for change in report["changes"]), ["Clerk", "Send mail"])
+        reported = [reviews(report[drill], 1)["no-answer"] for drill in ("before", "after")]
+        expect("whether a failure of the model is reported", reported, [False, True])
+
     def workflow_tools(self):
         """tools of both versions that call a sub-workflow get a claim, also in PostgreSQL"""
         report, _ = self.repaired(REPAIRS / "workflow-tools.json", "--store", "postgres", *WITH_REFUSAL)
@@ -229,7 +237,7 @@ class Repairs(Verdicts):
                 expect(f"who is told after {fault}", told, [True] * calls)
 
     def ids(self):
-        """an id for one trigger is not used for another"""
+        """an id for one trigger is not used for another, and one run asks for all that are missing"""
         source, hook, form = REPAIRS / "three-kinds.json", "$json.body.ref", "$('Form').item.json.Topic"
         for flags, error in ((["--id", hook], "$('\\''Form'\\'')"), (["--id", form.replace("Form", "From")], '"From"')):
             done, _, _ = self.fix(source, *flags, *QUICK)
@@ -237,7 +245,10 @@ class Repairs(Verdicts):
             expect_in("the error", error, done.stderr)
         done, _, _ = self.fix(REPAIRS / "two-hooks.json", "--id", "$json.body.order_id", *QUICK)
         expect_in("two unrelated webhooks", "which trigger an --id is for", done.stderr)
-        report, _ = self.repaired(source, "--id", hook, "--id", form, *QUICK)
+        done, _, _ = self.fix(source, *QUICK)
+        offered = dict(re.findall(r'One for "(.*)":\n  --id (.*)', done.stderr))
+        expect("the triggers that one run asks for", sorted(offered), ["Form", "Hook"])
+        report, _ = self.repaired(source, "--id", hook, "--id", *shlex.split(offered["Form"]), *QUICK)
         texts = {change["node"]: change["text"] for change in report["changes"]}
         for node, field in (("Welcome", "body.ref"), ("Forward", "Topic"), ("Relay", "update_id")):
             expect_in(f"the claim of {node}", field, texts[node])
@@ -292,6 +303,7 @@ def main():
         "mcp_server",
         "mcp_agent",
         "agent",
+        "called_agent",
         "workflow_tools",
         "no_waiting",
         "old_http_tools",

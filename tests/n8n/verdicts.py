@@ -121,6 +121,15 @@ class Verdicts(files.Drills):
         texts = [change["text"] for change in report["n8n"]["changes"]]
         expect("the nodes with other values", [text for text in texts if "sample values" in text], [])
 
+    def script_request(self):
+        """a workflow whose only write may be a script's request is not skipped as harmless"""
+        script = {"jsCode": "await this.helpers.httpRequest({method: 'POST', url: 'https://shop.example.com/refunds'}); return [];"}
+        source = self.folder / "script.json"
+        source.write_text(json.dumps(files.chain(files.node("Refund", "code", 2, script))))
+        done = subprocess.run(self.command(source), env=self.env, capture_output=True, text=True, timeout=600)
+        expect("the exit code", done.returncode, 2)
+        expect_in("the reason", 'cannot see what "Refund" does', done.stdout + done.stderr)
+
     def swept(self, sweeper):
         self.here.sql("lab", "DELETE FROM jobs")
         flags = ["--credentials", lab.SOURCE / "credentials.json", "--sweep-data", '{"stale_after_minutes": 0}', *QUICK]
@@ -166,7 +175,8 @@ def main():
     binary, installed, postgres, *names = sys.argv[1:]
     with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-verdicts.") as folder:
         verdicts = Verdicts(here, installed, folder)
-        for name in names or ("known", "crash", "killed_sweeper", "prerequisites", "sweeper", "resending_sweeper", "interrupted"):
+        sweepers = ("killed_sweeper", "sweeper", "resending_sweeper")
+        for name in names or ("known", "crash", "prerequisites", "script_request", *sweepers, "interrupted"):
             case = getattr(verdicts, name)
             files.passes(f"workflow files, {name}: {case.__doc__}", case)
     sys.exit(bool(files.FAILED))

@@ -224,21 +224,31 @@ impl Fix {
                 let examples: String = triggers.iter().map(example).collect();
                 format!("it is unclear which trigger an --id is for. Give one for each, with its name:{examples}")
             }
-            RepairError::UnclearId(UnclearId { trigger, candidates }) => {
-                let mut text = format!(
-                    "it is unclear what identifies one event of \"{}\", and a wrong id would swallow real events.\n\
-                     Name a value that is the same when an event comes again, and differs for any other event.",
-                    printable(&trigger)
-                );
-                text += if candidates.is_empty() { " For example:\n  --id '$json.body.id'" } else { " The workflow reads:" };
-                for candidate in candidates.iter().take(MAX_CANDIDATES) {
-                    let _ = write!(text, "\n  --id {}", quoted(&printable(candidate)));
-                }
-                text
-            }
+            RepairError::UnclearIds(all) => question(&all),
         };
         CommandError::Usage(format!("{}: {why}", printable(&self.file)))
     }
+}
+
+/// Asks for the id of each trigger, and offers what the workflow reads.
+fn question(all: &[UnclearId]) -> String {
+    let trigger = |one: &UnclearId| format!("\"{}\"", printable(&one.trigger));
+    let mut text = format!(
+        "it is unclear what identifies one event of {}, and a wrong id would swallow real events.\n\
+         Name a value that is the same when an event comes again, and differs for any other event.",
+        all.iter().map(trigger).collect::<Vec<_>>().join(" and of ")
+    );
+    for one in all {
+        let _ = match (all.len(), one.candidates.is_empty()) {
+            (_, true) => write!(text, " For example:\n  --id '$json.body.id'"),
+            (1, _) => write!(text, " The workflow reads:"),
+            _ => write!(text, "\nOne for {}:", trigger(one)),
+        };
+        for candidate in one.candidates.iter().take(MAX_CANDIDATES) {
+            let _ = write!(text, "\n  --id {}", quoted(&printable(candidate)));
+        }
+    }
+    text
 }
 
 fn is_same_branch(one: &Subject, other: &Subject) -> bool {

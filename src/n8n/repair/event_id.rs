@@ -52,8 +52,23 @@ pub(super) struct EventId {
 #[derive(Clone, Debug)]
 pub(crate) struct UnclearId {
     pub(crate) trigger: String,
+    /// The JavaScript for the item that `$json` stands for.
+    item: String,
     /// Values for `--id`.
     pub(crate) candidates: Vec<String>,
+}
+
+impl UnclearId {
+    /// Lets each candidate name its node, so that it can stand beside the `--id` of another trigger.
+    pub(super) fn with_names(mut self) -> Self {
+        if self.candidates.is_empty() {
+            self.candidates.push("$json.FIELD".to_owned());
+        }
+        for candidate in &mut self.candidates {
+            *candidate = GivenId(std::mem::take(candidate)).at(&self.item);
+        }
+        self
+    }
 }
 
 /// The ids at one write, one for each trigger.
@@ -130,12 +145,13 @@ pub(super) fn find(
     };
     // Rows that nothing marks as done for good may be meant for further ticks.
     let is_once = !has_no_event || source.is_some_and(|list| guards.reads_state(list) && !may_come_again(guards, list));
-    let unclear = |candidates| UnclearId {
-        trigger: trigger.to_owned(),
-        candidates,
-    };
     // `first()` needs no pairing of items, which many scripts break.
     let item = |source: &str| reference(source) + if is_per_item { ".item" } else { ".first()" };
+    let unclear = |candidates| UnclearId {
+        trigger: trigger.to_owned(),
+        item: item(source.unwrap_or(trigger)),
+        candidates,
+    };
     let id = |source: &str, given: &GivenId| EventId {
         trigger: trigger.to_owned(),
         source: source.to_owned(),

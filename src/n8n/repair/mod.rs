@@ -101,7 +101,8 @@ pub(crate) struct RepairStep {
 /// Why a workflow cannot be patched.
 #[derive(Debug)]
 pub(crate) enum RepairError {
-    UnclearId(UnclearId),
+    /// All triggers that lack an id.
+    UnclearIds(Vec<UnclearId>),
     /// An id names no node, and could be meant for any of these triggers, given as expressions.
     AmbiguousId(Vec<String>),
     /// Its settings do not let it call itself.

@@ -1,6 +1,6 @@
 //! Chooses the smallest repair for each write.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use twox_hash::XxHash3_128;
@@ -77,7 +77,7 @@ impl Library {
             steps: Vec::new(),
             notes: Vec::new(),
         };
-        let mut seen = Vec::new();
+        let (mut seen, mut unclear) = (Vec::new(), Vec::new());
         for one in repeated {
             let place = (&one.site.node, &one.site.write);
             if !seen.contains(&place) {
@@ -86,14 +86,26 @@ impl Library {
                     .iter()
                     .filter(|other| (&other.site.node, &other.site.write) == place)
                     .collect();
-                planner
-                    .repair(&own, stubborn.contains(&one.site.node))
-                    .map_err(RepairError::UnclearId)?;
+                let result = planner.repair(&own, stubborn.contains(&one.site.node));
+                unclear.extend(result.err().unwrap_or_default());
             }
+        }
+        if !unclear.is_empty() {
+            return Err(asking_for(unclear, !options.ids.is_empty()));
         }
         silent.iter().for_each(|node| planner.review_failures(node));
         planner.finish()
     }
+}
+
+/// Asks for all missing ids at once, because each try costs a drill.
+fn asking_for(mut unclear: Vec<UnclearId>, has_others: bool) -> RepairError {
+    let mut triggers = BTreeSet::new();
+    unclear.retain(|one| triggers.insert(one.trigger.clone()));
+    if has_others || unclear.len() > 1 {
+        unclear = unclear.into_iter().map(UnclearId::with_names).collect();
+    }
+    RepairError::UnclearIds(unclear)
 }
 
 impl Planner<'_> {
@@ -106,7 +118,7 @@ impl Planner<'_> {
     }
 
     /// Chooses the repair for all duplicates of one write.
-    fn repair(&mut self, all: &[&RepeatedWrite], is_stubborn: bool) -> Result<(), UnclearId> {
+    fn repair(&mut self, all: &[&RepeatedWrite], is_stubborn: bool) -> Result<(), Vec<UnclearId>> {
         let Site { node, write, .. } = &all[0].site;
         let (ids, merger) = (self.ids(all.iter().map(|one| &one.site)), self.merger(all));
         let has = |is: &dyn Fn(&Repetition) -> bool| all.iter().any(|one| is(&one.how));
@@ -179,7 +191,8 @@ impl Planner<'_> {
         })
     }
 
-    fn ids<'s>(&self, sites: impl Iterator<Item = &'s Site>) -> Result<EventIds, UnclearId> {
+    fn ids<'s>(&self, sites: impl Iterator<Item = &'s Site>) -> Result<EventIds, Vec<UnclearId>> {
+        let mut unclear = Vec::new();
         let (flow, mut all, mut is_shared) = (self.guards.flow, Vec::<EventId>::new(), false);
         for Site { trigger, node, .. } in sites {
             let origin = self.library.origin(flow.node(trigger).unwrap_or(&Value::Null));
@@ -188,14 +201,18 @@ impl Planner<'_> {
                 (trigger, origin),
                 node,
                 self.given.get(trigger.as_str()).copied(),
-            )?;
-            all.extend(Some(id).filter(|id| !all.contains(id)).into_iter().collect::<Vec<_>>());
+            );
+            match id {
+                Ok(id) if all.contains(&id) => {}
+                Ok(id) => all.push(id),
+                Err(why) => unclear.push(why),
+            }
             let is_other = |other: &Value| {
                 self.guards.types.is_trigger(other) && name(other) != trigger && flow.leads(name(other), node)
             };
             is_shared |= flow.nodes.iter().any(is_other);
         }
-        Ok(EventIds { all, is_shared })
+        unclear.is_empty().then_some(EventIds { all, is_shared }).ok_or(unclear)
     }
 
     /// Returns whether one event may reach a node as several items.
