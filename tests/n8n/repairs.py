@@ -172,7 +172,7 @@ class Repairs(Verdicts):
         expect("the subject", nodes["Send mail call"]["subject"], "=Order {{ $json.subject }}")
 
     def called_agent(self):
-        """a sub-workflow that is drilled alone can call itself for its claims, and a swallowed failure of its model goes to review"""
+        """a sub-workflow that is drilled alone can call itself for claims, and its model's swallowed failure goes to review"""
         report, _ = self.repaired(REPAIRS / "called-agent.json", *QUICK)
         expect("the claims", sorted(change["node"] for change in report["changes"]), ["Clerk", "Send mail"])
         reported = [reviews(report[drill], 1)["no-answer"] for drill in ("before", "after")]

@@ -123,7 +123,7 @@ class Verdicts(files.Drills):
 
     def script_request(self):
         """a workflow whose only write may be a script's request is not skipped as harmless"""
-        script = {"jsCode": "await this.helpers.httpRequest({method: 'POST', url: 'https://shop.example.com/refunds'}); return [];"}
+        script = {"jsCode": "await this.helpers.httpRequest({method: 'POST', url: $env.ACKDROP_URL}); return [];"}
         source = self.folder / "script.json"
         source.write_text(json.dumps(files.chain(files.node("Refund", "code", 2, script))))
         done = subprocess.run(self.command(source), env=self.env, capture_output=True, text=True, timeout=600)
