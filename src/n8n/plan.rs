@@ -317,18 +317,22 @@ impl Library {
         }
     }
 
-    /// Says why a workflow has no write, which is harmless only if all of its nodes are known.
+    /// Says why a workflow has no write, which is harmless only if all of its nodes and those of its sub-workflows are known.
     fn without_writes(&self, workflow: usize, trigger: &str) -> NoCase {
-        let original = &self.given[workflow].source.flow.nodes;
-        let is_opaque = |node: &&Value| {
-            let is_missing = calls_workflow(node) && self.callee(workflow, node).is_none();
+        let called = self.flow(workflow).names().flat_map(|node| self.behind(workflow, node));
+        let workflows: BTreeSet<_> = called.map(|(at, _)| at).chain([workflow]).collect();
+        let mut originals = workflows
+            .into_iter()
+            .flat_map(|at| self.given[at].source.flow.nodes.iter().map(move |node| (at, node)));
+        let is_opaque = |&(at, node): &(usize, &Value)| {
+            let is_missing = calls_workflow(node) && self.callee(at, node).is_none();
             node["disabled"] != true
                 && !self.types.is_trigger(node)
                 && (!self.types.knows(node) || is_missing || self.types.writes(node) || has_script_with_request(node))
         };
         let nothing = format!("nothing behind \"{trigger}\" writes to a service");
-        match original.iter().find(is_opaque) {
-            Some(node) => NoCase::Unusable(format!(
+        match originals.find(is_opaque) {
+            Some((_, node)) => NoCase::Unusable(format!(
                 "{nothing} that ackdrop mocks, and it cannot see what \"{}\" does",
                 printable(name(node))
             )),
@@ -339,15 +343,17 @@ impl Library {
 
 /// Returns whether a node's script may send a request by itself.
 fn has_script_with_request(node: &Value) -> bool {
-    const CLIENTS: [&str; 8] = [
-        "helpers.httpRequest",
+    const CLIENTS: [&str; 10] = [
+        "httpRequest",
         "helpers.request",
         "fetch(",
         "axios",
-        "http.request",
-        "https.request",
+        "require('http",
+        r#"require(\"http"#,
+        "node:http",
         "requests.",
         "urllib",
+        "httpx",
     ];
     let parameters = node["parameters"].to_string();
     matches!(short_kind(node), "code" | "toolCode" | "function" | "functionItem")

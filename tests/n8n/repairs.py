@@ -255,9 +255,10 @@ class Repairs(Verdicts):
 
     def digest(self):
         """an email about several rows gets no claim on one of them"""
-        done, report, output = self.fix(REPAIRS / "digest.json", *QUICK)
-        expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "no-repair", False))
-        expect_in("the reason", "makes one item of several rows", str(report["notes"]))
+        for flags in ([], ["--id", "$('Rows').item.json.order"]):
+            done, report, output = self.fix(REPAIRS / "digest.json", *flags, *QUICK)
+            expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "no-repair", False))
+            expect_in("the reason", "makes one item of several rows", str(report["notes"]))
 
     def resend(self):
         """in a loop, a refused message is sent again, an unsure one is not, and the others are sent in both cases"""

@@ -122,13 +122,17 @@ class Verdicts(files.Drills):
         expect("the nodes with other values", [text for text in texts if "sample values" in text], [])
 
     def script_request(self):
-        """a workflow whose only write may be a script's request is not skipped as harmless"""
+        """a workflow whose only write may be a script's request, also in a sub-workflow, is not skipped as harmless"""
         script = {"jsCode": "await this.helpers.httpRequest({method: 'POST', url: $env.ACKDROP_URL}); return [];"}
-        source = self.folder / "script.json"
-        source.write_text(json.dumps(files.chain(files.node("Refund", "code", 2, script))))
-        done = subprocess.run(self.command(source), env=self.env, capture_output=True, text=True, timeout=600)
-        expect("the exit code", done.returncode, 2)
-        expect_in("the reason", 'cannot see what "Refund" does', done.stdout + done.stderr)
+        refund, source = files.node("Refund", "code", 2, script), self.folder / "script.json"
+        called = {"id": "job", "name": "Job", "nodes": [files.node("Task", "executeWorkflowTrigger", 1, {}), refund]}
+        called["connections"] = {"Task": {"main": [[{"node": "Refund"}]]}}
+        caller = {"name": "Order", **files.chain(files.node("Call", "executeWorkflow", 1, {"workflowId": "job"}))}
+        for content in (files.chain(refund), [caller, called]):
+            source.write_text(json.dumps(content))
+            done = subprocess.run(self.command(source), env=self.env, capture_output=True, text=True, timeout=600)
+            expect("the exit code", done.returncode, 2)
+            expect_in("the reason", 'cannot see what "Refund" does', done.stdout + done.stderr)
 
     def swept(self, sweeper):
         self.here.sql("lab", "DELETE FROM jobs")

@@ -77,6 +77,11 @@ impl GivenId {
         all.into_iter().filter_map(|reading| reading.node).collect()
     }
 
+    /// Returns whether it reads nothing but one item of a list, as `$json` or by that node's name.
+    pub(super) fn is_of_one_item(&self, list: &str) -> bool {
+        self.nodes().iter().all(|node| node == list) && !self.0.contains(".all(")
+    }
+
     /// Returns it with a node's item in the place of `$json`.
     pub(super) fn at(&self, item: &str) -> String {
         self.0.replace("$json", &format!("{item}.json"))
@@ -146,6 +151,20 @@ pub(super) fn by_trigger<'p>(
 #[cfg(test)]
 mod tests {
     use super::GivenId;
+
+    #[test]
+    fn naming_the_list_does_not_make_the_id_of_a_row_that_of_a_digest() {
+        let is_of_row = |text: &str| text.parse::<GivenId>().unwrap().is_of_one_item("Rows");
+        for text in ["$json.id", "$('Rows').item.json.id", "$('Rows').first().json.id"] {
+            assert!(is_of_row(text), "{text}");
+        }
+        for text in [
+            "$('Sum up').item.json.ids",
+            "$('Rows').all().map(row => row.json.id).join()",
+        ] {
+            assert!(!is_of_row(text), "{text}");
+        }
+    }
 
     #[test]
     fn an_id_may_be_written_in_each_usual_way_but_must_be_stable() {

@@ -174,16 +174,18 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Returns the node that makes one item of the several events which an execution brings to a write, unless the user has named its id.
+    /// Returns the node that makes one item of the several events which an execution brings to a write, unless the user has named that item's id.
     fn merger<'r>(&self, all: &[&'r RepeatedWrite]) -> Option<&'r str> {
         all.iter().find_map(|RepeatedWrite { site, mergers, .. }| {
-            let is_named = self
+            let origin = self.library.origin(self.guards.flow.node(&site.trigger)?);
+            let source = event_id::list_of_events(self.guards, (&site.trigger, origin), &site.node)?;
+            if self
                 .given
                 .get(site.trigger.as_str())
-                .is_some_and(|id| !id.nodes().is_empty());
-            let origin = self.library.origin(self.guards.flow.node(&site.trigger)?);
-            let source =
-                event_id::list_of_events(self.guards, (&site.trigger, origin), &site.node).filter(|_| !is_named)?;
+                .is_some_and(|id| !id.is_of_one_item(source))
+            {
+                return None;
+            }
             let (before, behind) = (self.guards.flow.upstream(&site.node), self.guards.flow.from(source));
             let is_between =
                 |node: &&str| *node != source && behind.contains(node) && (*node == site.node || before.contains(node));
