@@ -255,7 +255,7 @@ class Repairs(Verdicts):
 
     def digest(self):
         """an email about several rows gets no claim on one of them"""
-        for flags in ([], ["--id", "$('Rows').item.json.order"]):
+        for flags in ([], ["--id", "$('Rows').item.json.order"], ["--id", "$('Each row').item.json.order"]):
             done, report, output = self.fix(REPAIRS / "digest.json", *flags, *QUICK)
             expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "no-repair", False))
             expect_in("the reason", "makes one item of several rows", str(report["notes"]))

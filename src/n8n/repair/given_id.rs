@@ -77,9 +77,9 @@ impl GivenId {
         all.into_iter().filter_map(|reading| reading.node).collect()
     }
 
-    /// Returns whether it reads nothing but one item of a list, as `$json` or by that node's name.
-    pub(super) fn is_of_one_item(&self, list: &str) -> bool {
-        self.nodes().iter().all(|node| node == list) && !self.0.contains(".all(")
+    /// Returns whether it reads only one row, as `$json` or from a node that has an item for each row.
+    pub(super) fn is_of_one_row(&self, has_rows: impl Fn(&str) -> bool) -> bool {
+        self.nodes().iter().all(|node| has_rows(node)) && !self.0.contains(".all(")
     }
 
     /// Returns it with a node's item in the place of `$json`.
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn naming_the_list_does_not_make_the_id_of_a_row_that_of_a_digest() {
-        let is_of_row = |text: &str| text.parse::<GivenId>().unwrap().is_of_one_item("Rows");
+        let is_of_row = |text: &str| text.parse::<GivenId>().unwrap().is_of_one_row(|node| node == "Rows");
         for text in ["$json.id", "$('Rows').item.json.id", "$('Rows').first().json.id"] {
             assert!(is_of_row(text), "{text}");
         }

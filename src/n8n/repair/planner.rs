@@ -174,22 +174,19 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Returns the node that makes one item of the several events which an execution brings to a write, unless the user has named that item's id.
+    /// Returns the node that makes one item of the several events which an execution brings to a write, unless the user's id is for them all.
     fn merger<'r>(&self, all: &[&'r RepeatedWrite]) -> Option<&'r str> {
+        let flow = self.guards.flow;
         all.iter().find_map(|RepeatedWrite { site, mergers, .. }| {
-            let origin = self.library.origin(self.guards.flow.node(&site.trigger)?);
+            let origin = self.library.origin(flow.node(&site.trigger)?);
             let source = event_id::list_of_events(self.guards, (&site.trigger, origin), &site.node)?;
-            if self
-                .given
-                .get(site.trigger.as_str())
-                .is_some_and(|id| !id.is_of_one_item(source))
-            {
-                return None;
-            }
-            let (before, behind) = (self.guards.flow.upstream(&site.node), self.guards.flow.from(source));
+            let (before, behind) = (flow.upstream(&site.node), flow.from(source));
             let is_between =
                 |node: &&str| *node != source && behind.contains(node) && (*node == site.node || before.contains(node));
-            mergers.iter().map(String::as_str).find(is_between)
+            let merger = mergers.iter().map(String::as_str).find(is_between)?;
+            let has_rows = |node: &str| node == source || (behind.contains(node) && !flow.from(merger).contains(node));
+            let given = self.given.get(site.trigger.as_str());
+            given.is_none_or(|id| id.is_of_one_row(has_rows)).then_some(merger)
         })
     }
 

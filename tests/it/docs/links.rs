@@ -99,3 +99,15 @@ fn the_readme_links_common_tasks() {
         assert!(links.contains(&link), "{page}#{anchor}");
     }
 }
+
+#[test]
+fn the_readme_leads_from_drill_to_fix_and_the_manual_shows_both_canvases() {
+    let (readme, manual) = (
+        include_str!("../../../README.md"),
+        include_str!("../../../docs/n8n-fix.md"),
+    );
+    let (_, after_drill) = readme.split_once("\nackdrop drill ").unwrap();
+    assert!(after_drill.contains("\nackdrop fix "));
+    let (_, after_first) = manual.split_once("](images/fix-before.png)").unwrap();
+    assert!(after_first.contains("](images/fix-after.png)"));
+}
