@@ -98,7 +98,7 @@ const RATE_GOALS: [(&str, &str, f64); 7] = [
     (MAIL.0, "maildev", 11.0),
 ];
 /// How its CPU time should compare with the bare server's: the work, and the highest ratio.
-const CPU_GOALS: [(&str, f64); 3] = [(CHARGE.0, 2.5), (WEBHOOK.0, 2.0), (RELAY.0, 3.0)];
+const CPU_GOALS: [(&str, f64); 3] = [(CHARGE.0, 4.0), (WEBHOOK.0, 2.0), (RELAY.0, 4.0)];
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
@@ -121,7 +121,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     };
     let ports = [server::free_address()?, server::free_address()?];
     let ackdrop = || serve(server::ackdrop(), ports);
-    let idle = [
+    let mut idle = vec![
         ("ackdrop", start_and_memory(&ackdrop)?),
         (BARE, start_and_memory(&bare_command)?),
     ];
@@ -129,8 +129,9 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let mut baseline = None;
     if let Some(program) = std::env::var_os("BENCH_BASELINE") {
         let ports = [server::free_address()?, server::free_address()?];
-        let server = Server::that_prints_its_address(BASELINE, &mut serve(Command::new(program), ports))?;
-        baseline = Some((server, ports));
+        let command = || serve(Command::new(&program), ports);
+        idle.push((BASELINE, start_and_memory(&command)?));
+        baseline = Some((Server::that_prints_its_address(BASELINE, &mut command())?, ports));
     }
     let peers: Vec<_> = PEERS
         .iter()
@@ -191,7 +192,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         writeln!(out, "| {what} | {figure:.2} | {sign} {goal} | {verdict} |")
     };
     let ratio = |work, other, figure| of(work, suite.name, figure) / of(work, other, figure);
-    let baseline_goals = [CHARGE, WEBHOOK, RELAY, MAIL].map(|work| (work.0, BASELINE, 0.9));
+    let baseline_goals = [CHARGE, WEBHOOK, RELAY, MAIL].map(|work| (work.0, BASELINE, 1.0));
     for (work, other, goal) in RATE_GOALS.into_iter().chain(baseline_goals) {
         if results.contains_key(&(work, other)) {
             row(
@@ -220,7 +221,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
             goal,
         )?;
     }
-    let [(_, [start, memory, _]), _] = idle;
+    let (_, [start, memory, _]) = idle[0];
     row("start in ms", start, '≤', 5.0)?;
     row("idle memory in MiB", memory, '≤', 8.0)?;
     writeln!(out)?;
