@@ -57,9 +57,11 @@ fn code_providers(ledger: &Ledger, settings: &MockSettings) -> Vec<Arc<dyn HttpM
     ]
 }
 
-/// Creates the providers that are code, but that a provider file of the same name replaces.
-fn replaceable_providers() -> [Arc<dyn HttpMock>; 2] {
-    [Arc::new(anthropic::Anthropic), Arc::new(gemini::Gemini)]
+/// Creates the providers that a user's file of the same name replaces.
+fn replaceable_providers(ledger: &Ledger) -> impl Iterator<Item = Arc<dyn HttpMock>> {
+    let files = DescribedProvider::all_built_in(ledger).map(|mock| Arc::new(mock) as Arc<dyn HttpMock>);
+    let code: [Arc<dyn HttpMock>; 2] = [Arc::new(anthropic::Anthropic), Arc::new(gemini::Gemini)];
+    files.chain(code)
 }
 
 /// All providers. Clones share them.
@@ -93,16 +95,18 @@ impl Mocks {
             Arc::new(DescribedProvider::new(Arc::clone(description), ledger.clone())) as Arc<dyn HttpMock>
         };
         // The user's own file for a service takes the place of the one that is built in.
-        let is_replaced = |one: &Arc<dyn HttpMock>| settings.files.iter().any(|file| file.name() == one.info().name);
-        let built_in = described::built_in().iter().map(mock_of).chain(replaceable_providers());
+        let is_replaced =
+            |one: &Arc<dyn HttpMock>| settings.files.iter().any(|file| file.name() == one.routing_info().name);
         let http = settings
             .files
             .iter()
             .map(mock_of)
             .chain(code_providers(ledger, settings));
-        let http: Vec<_> = http.chain(built_in.filter(|one| !is_replaced(one))).collect();
+        let http: Vec<_> = http
+            .chain(replaceable_providers(ledger).filter(|one| !is_replaced(one)))
+            .collect();
         let hosts = http.iter().enumerate().flat_map(|(index, mock)| {
-            let names = mock.info().hosts.iter();
+            let names = mock.routing_info().hosts.iter();
             names.map(move |name| (HostPattern::new(name), index))
         });
         Self {
@@ -120,7 +124,7 @@ impl Mocks {
 
     /// Turns off the HTTP provider of this name, because a relay has taken the name.
     pub(crate) fn replace(&self, name: &str) {
-        if let Some(index) = self.http.iter().position(|mock| mock.info().name == name) {
+        if let Some(index) = self.http.iter().position(|mock| mock.routing_info().name == name) {
             self.replaced[index].store(true, Ordering::Relaxed);
         }
     }
@@ -140,7 +144,16 @@ impl Mocks {
     /// Returns the description of each provider. Stand-ins are among them as soon as a client has named their host.
     #[must_use]
     pub fn info(&self) -> Vec<&'static ProviderInfo> {
-        let http = self.active().map(|mock| mock.info());
+        self.list(<dyn HttpMock>::info)
+    }
+
+    /// Returns the [routing part](HttpMock::routing_info) of the same descriptions.
+    pub(crate) fn routing_info(&self) -> Vec<&'static ProviderInfo> {
+        self.list(<dyn HttpMock>::routing_info)
+    }
+
+    fn list(&self, info: fn(&dyn HttpMock) -> &'static ProviderInfo) -> Vec<&'static ProviderInfo> {
+        let http = self.active().map(|mock| info(&**mock));
         let stand_ins = self.stand_ins.iter().flat_map(StandIns::info);
         let stand_ins = stand_ins.map(|info| self.any_host_models.info(info));
         http.chain([self.smtp.info(), self.stripe_webhooks.info()])
@@ -151,11 +164,14 @@ impl Mocks {
     /// Lists the names that no provider file may have: those of the providers that no file replaces, and the first words of their paths.
     #[must_use]
     pub fn code_names(&self) -> Vec<String> {
-        let files = described::built_in().iter().map(|one| one.name());
-        let replaceable: Vec<_> = files
-            .chain(replaceable_providers().map(|one| one.info().name))
+        let ledger = Ledger::new(JournalLimits::default());
+        let replaceable: Vec<_> = replaceable_providers(&ledger)
+            .map(|one| one.routing_info().name)
             .collect();
-        let code = self.info().into_iter().filter(|info| !replaceable.contains(&info.name));
+        let code = self
+            .routing_info()
+            .into_iter()
+            .filter(|info| !replaceable.contains(&info.name));
         let names = |info: &'static ProviderInfo| {
             let paths = info.paths.iter().filter_map(|path| path.split('/').nth(1));
             paths.chain([info.name]).map(str::to_owned)
@@ -170,7 +186,7 @@ impl Mocks {
             [] => vec![format!("/{}", info.name)],
             paths => paths.iter().map(|path| (*path).to_owned()).collect(),
         };
-        self.active().flat_map(|mock| paths(mock.info())).collect()
+        self.active().flat_map(|mock| paths(mock.routing_info())).collect()
     }
 
     /// Finds the provider that plays a host.
@@ -188,7 +204,7 @@ impl Mocks {
     #[must_use]
     pub fn stand_in(&self, host: &str, is_relay: impl Fn(&str) -> bool) -> Option<Arc<dyn HttpMock>> {
         let own = [self.smtp.info(), self.stripe_webhooks.info()];
-        let own = self.http.iter().map(|mock| mock.info()).chain(own);
+        let own = self.http.iter().map(|mock| mock.routing_info()).chain(own);
         let is_taken = |name: &str| is_relay(name) || own.clone().any(|info| info.name == name);
         let catch_all = self.stand_ins.as_ref()?.by_host(host, is_taken)?;
         Some(self.any_host_models.add_to(catch_all))
@@ -198,7 +214,7 @@ impl Mocks {
     /// not see: `/NAME`, or nothing if it has paths of its own.
     #[must_use]
     pub fn by_path<'p>(&self, path: &'p str) -> Option<(&Arc<dyn HttpMock>, &'p str)> {
-        self.active().find_map(|mock| match mock.info() {
+        self.active().find_map(|mock| match mock.routing_info() {
             info if info.paths.is_empty() => {
                 let end = info.name.len() + 1;
                 let is_named =

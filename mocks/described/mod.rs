@@ -7,6 +7,7 @@
 
 mod answer;
 mod body;
+mod built_in;
 mod call;
 mod collection;
 mod details;
@@ -43,37 +44,12 @@ use crate::attempt::{
 use crate::idempotency::Record;
 use crate::ledger::{Ledger, Reply, RequestDetails};
 use crate::store::Tx;
+use built_in::{BUILT_IN, LazyDescription};
 pub use call::DescribedCall;
 pub use file::Description;
 use key::{KeptAnswers, KeySettings};
 use look_up::LookUp;
 pub use stand_in::StandIns;
-
-/// The provider files that are built in.
-const FILES: &[&str] = &[
-    include_str!("files/adyen.toml"),
-    include_str!("files/airtable.toml"),
-    include_str!("files/brevo.toml"),
-    include_str!("files/discord.toml"),
-    include_str!("files/hubspot.toml"),
-    include_str!("files/mailgun.toml"),
-    include_str!("files/notion.toml"),
-    include_str!("files/outlook.toml"),
-    include_str!("files/paypal.toml"),
-    include_str!("files/pinecone.toml"),
-    include_str!("files/postmark.toml"),
-    include_str!("files/qdrant.toml"),
-    include_str!("files/resend.toml"),
-    include_str!("files/sendgrid.toml"),
-    include_str!("files/ses.toml"),
-    include_str!("files/slack.toml"),
-    include_str!("files/sqs.toml"),
-    include_str!("files/square.toml"),
-    include_str!("files/supabase.toml"),
-    include_str!("files/telegram.toml"),
-    include_str!("files/twilio.toml"),
-    include_str!("files/whatsapp.toml"),
-];
 
 /// Returns whether a request with this body only looks something up, whatever its method is.
 #[must_use]
@@ -84,18 +60,15 @@ pub fn is_look_up(body: &serde_json::Value) -> bool {
 /// Returns the descriptions that are built in.
 #[must_use]
 pub fn built_in() -> &'static [Arc<Description>] {
-    static ALL: LazyLock<Vec<Arc<Description>>> = LazyLock::new(|| {
-        let read = |text| Arc::new(Description::parse(text).expect("a file of ours is valid"));
-        // A test checks their templates.
-        template::unchecked(|| FILES.iter().copied().map(read).collect())
-    });
+    static ALL: LazyLock<Vec<Arc<Description>>> =
+        LazyLock::new(|| BUILT_IN.iter().map(|file| Arc::clone(file.description())).collect());
     &ALL
 }
 
 /// A provider that follows a description.
 #[derive(Debug)]
 pub struct DescribedProvider {
-    description: Arc<Description>,
+    description: LazyDescription,
     /// It holds the mails, and what can be looked up.
     ledger: Ledger,
 }
@@ -104,7 +77,16 @@ impl DescribedProvider {
     /// Creates the provider of a description. It keeps mails within the ledger's budget.
     #[must_use]
     pub fn new(description: Arc<Description>, ledger: Ledger) -> Self {
+        let description = LazyDescription::Parsed(description);
         Self { description, ledger }
+    }
+
+    /// Creates the providers of the files that are built in.
+    pub(super) fn all_built_in(ledger: &Ledger) -> impl Iterator<Item = Self> {
+        BUILT_IN.iter().map(|file| Self {
+            description: LazyDescription::BuiltIn(file),
+            ledger: ledger.clone(),
+        })
     }
 
     /// Returns the settings of the key that a call's route takes.
@@ -196,21 +178,15 @@ impl HttpProvider for DescribedProvider {
         self.description.operation(method, path)
     }
 
+    fn routing_info(&self) -> &'static ProviderInfo {
+        self.description.routing_info()
+    }
+
     fn seeds(&self) -> Option<&dyn SeedProvider> {
         (!self.description.collections.is_empty()).then_some(self)
     }
 
     fn memory_for_results(&self, request: &HttpRequest) -> u64 {
         self.memory_for_emails(request).unwrap_or(0)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn the_built_in_files_pass_the_checks_of_a_users_file() {
-        for text in super::FILES {
-            super::Description::parse(text).unwrap();
-        }
     }
 }

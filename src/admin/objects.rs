@@ -23,10 +23,13 @@ impl SeedableObjects {
     /// Takes the providers that have such objects.
     #[must_use]
     pub fn new(mocks: &[Arc<dyn HttpMock>]) -> Self {
-        let seedable = mocks.iter().filter(|mock| mock.seeds().is_some());
-        Self(Arc::new(
-            seedable.map(|mock| (mock.info().name, Arc::clone(mock))).collect(),
-        ))
+        let named = mocks.iter().map(|mock| (mock.routing_info().name, Arc::clone(mock)));
+        Self(Arc::new(named.collect()))
+    }
+
+    /// Iterates over the providers that have such objects. It takes parsing every provider file to know them.
+    fn seedable(&self) -> impl Iterator<Item = (&'static str, &dyn SeedProvider)> {
+        self.0.iter().filter_map(|(name, mock)| Some((*name, mock.seeds()?)))
     }
 
     /// Puts an object, and replaces one with the same id. If a field is wrong, nothing changes.
@@ -76,7 +79,7 @@ impl SeedableObjects {
 
     fn provider(&self, provider: &str) -> Result<&dyn SeedProvider, InvalidField> {
         self.0.get(provider).and_then(|mock| mock.seeds()).ok_or_else(|| {
-            let names = self.0.keys();
+            let names = self.seedable().map(|(name, _)| name);
             InvalidField::new("provider", &provider.into(), "has no objects that can be put").allowing(names)
         })
     }
@@ -84,8 +87,7 @@ impl SeedableObjects {
 
 impl Serialize for SeedableObjects {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let resources = |mock: &Arc<dyn HttpMock>| mock.seeds().map_or_else(Vec::new, SeedProvider::resources);
-        serializer.collect_map(self.0.iter().map(|(name, mock)| (name, resources(mock))))
+        serializer.collect_map(self.seedable().map(|(name, seeds)| (name, seeds.resources())))
     }
 }
 

@@ -21,6 +21,12 @@ pub trait HttpMock: Send + Sync + 'static {
     /// Returns the operation for a method and path.
     fn route(&self, method: &Method, path: &str) -> &'static Operation;
 
+    /// Returns the name, hosts, paths and scope prefixes; the other fields may be empty. Unlike `info`, it never parses a provider file.
+    #[doc(hidden)]
+    fn routing_info(&self) -> &'static ProviderInfo {
+        self.info()
+    }
+
     /// Returns the part that puts objects under chosen ids, if there is one.
     fn seeds(&self) -> Option<&dyn SeedProvider>;
 
@@ -69,6 +75,10 @@ impl<P: HttpProvider> HttpMock for P {
 
     fn route(&self, method: &Method, path: &str) -> &'static Operation {
         HttpProvider::route(self, method, path)
+    }
+
+    fn routing_info(&self) -> &'static ProviderInfo {
+        HttpProvider::routing_info(self)
     }
 
     fn seeds(&self) -> Option<&dyn SeedProvider> {

@@ -276,6 +276,12 @@ pub trait HttpProvider: Provider<Request = super::HttpRequest> {
     /// Returns the operation for a method and path. Unknown paths have an operation of their own.
     fn route(&self, method: &http::Method, path: &str) -> &'static Operation;
 
+    /// Returns the name, hosts, paths and scope prefixes; the other fields may be empty. Unlike `info`, it never parses a provider file.
+    #[doc(hidden)]
+    fn routing_info(&self) -> &'static ProviderInfo {
+        self.info()
+    }
+
     /// Returns the part that puts objects under chosen ids, if there is one.
     fn seeds(&self) -> Option<&dyn SeedProvider> {
         None

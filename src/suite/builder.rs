@@ -297,7 +297,7 @@ impl Builder {
             authority: CertificateAuthority::open(self.ca.as_deref())?,
             capacity: Capacity::new(self.limits.connections),
             scope_prefixes: mocks
-                .info()
+                .routing_info()
                 .iter()
                 .flat_map(|info| info.scope_prefixes)
                 .copied()
@@ -316,7 +316,10 @@ impl Builder {
             bound_relays.push(relays.bind(spec).await?);
         }
         self.check_allowed_hosts(&mocks)?;
-        self.arm(&context.pipeline.rules, &admin::catalog(&mocks, &relays))?;
+        // The catalog needs every provider file parsed.
+        if !self.faults.is_empty() {
+            self.arm(&context.pipeline.rules, &admin::catalog(&mocks, &relays))?;
+        }
         // Scopes in the settings are exempt from the limit of scopes, so that they exist however many others a run makes.
         let store = &context.pipeline.store;
         store.exempt_from_limit(

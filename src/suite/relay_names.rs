@@ -18,7 +18,7 @@ pub(super) struct RelayNames {
 impl RelayNames {
     pub(super) fn new(mocks: &Mocks, settings: &MockSettings, store: &Store) -> Self {
         let is_users = |name: &str| settings.files.iter().any(|file| file.name() == name);
-        let names = mocks.http.iter().map(|mock| mock.info().name);
+        let names = mocks.http.iter().map(|mock| mock.routing_info().name);
         Self {
             mocks: mocks.clone(),
             store: store.clone(),
@@ -31,7 +31,7 @@ impl RelayNames {
 
 impl MockNames for RelayNames {
     fn check(&self, name: &str) -> Result<(), String> {
-        if DELIVERIES.name != name && self.mocks.info().iter().all(|info| info.name != name) {
+        if DELIVERIES.name != name && self.mocks.routing_info().iter().all(|info| info.name != name) {
             return Ok(());
         }
         if !self.replaceable.contains(&name) {
