@@ -5,6 +5,7 @@ mod anthropic;
 pub mod described;
 mod gemini;
 pub mod google;
+mod hosts;
 pub mod mailpit;
 pub mod openai;
 pub mod orders;
@@ -22,6 +23,7 @@ use crate::deliver::AllowedHosts;
 use crate::ledger::{JournalLimits, Ledger};
 use crate::net::http::cors::AllowedOrigins;
 use described::{DescribedProvider, Description, StandIns};
+use hosts::HostIndex;
 use scripted::AnyHostModels;
 
 /// The settings of the providers.
@@ -70,7 +72,7 @@ pub struct Mocks {
     /// The HTTP providers.
     pub http: Arc<[Arc<dyn HttpMock>]>,
     /// The hosts that they play, each with the index of its provider.
-    hosts: Arc<[(HostPattern, usize)]>,
+    hosts: Arc<HostIndex>,
     /// Whether a relay has taken the name of the HTTP provider with this index, which then serves nothing.
     replaced: Arc<[AtomicBool]>,
     /// The stand-ins for all other hosts, if they are wanted.
@@ -105,12 +107,8 @@ impl Mocks {
         let http: Vec<_> = http
             .chain(replaceable_providers(ledger).filter(|one| !is_replaced(one)))
             .collect();
-        let hosts = http.iter().enumerate().flat_map(|(index, mock)| {
-            let names = mock.routing_info().hosts.iter();
-            names.map(move |name| (HostPattern::new(name), index))
-        });
         Self {
-            hosts: hosts.collect(),
+            hosts: Arc::new(HostIndex::new(http.iter().map(|mock| mock.routing_info().hosts))),
             replaced: http.iter().map(|_| AtomicBool::new(false)).collect(),
             http: http.into(),
             stand_ins: settings.stand_in.then(|| StandIns::new(ledger.clone())),
@@ -192,11 +190,8 @@ impl Mocks {
     /// Finds the provider that plays a host.
     #[must_use]
     pub fn by_host(&self, host: &str) -> Option<&Arc<dyn HttpMock>> {
-        let host = host.to_ascii_lowercase();
-        let matching = self.hosts.iter().filter(|(pattern, _)| pattern.matches(&host));
-        matching
-            .map(|(_, index)| &self.http[*index])
-            .find(|mock| !self.is_replaced(mock))
+        let is_active = |index: usize| !self.replaced[index].load(Ordering::Relaxed);
+        Some(&self.http[self.hosts.first(host, is_active)?])
     }
 
     /// Returns the stand-in for a host that no provider plays; none if stand-ins are not wanted or not for this host. Its name differs from
@@ -223,31 +218,6 @@ impl Mocks {
             }
             info => info.paths.iter().any(|root| is_below(path, root)).then_some((mock, "")),
         })
-    }
-}
-
-/// The name of a host, in which a `*` stands for any part between two dots.
-#[derive(Debug)]
-enum HostPattern {
-    Exact(&'static str),
-    /// What stands before and after the `*`.
-    Wildcard(&'static str, &'static str),
-}
-
-impl HostPattern {
-    fn new(name: &'static str) -> Self {
-        name.split_once('*')
-            .map_or(Self::Exact(name), |(begin, end)| Self::Wildcard(begin, end))
-    }
-
-    fn matches(&self, host: &str) -> bool {
-        match *self {
-            Self::Exact(name) => name == host,
-            Self::Wildcard(begin, end) => {
-                let middle = host.strip_prefix(begin).and_then(|rest| rest.strip_suffix(end));
-                middle.is_some_and(|middle| !middle.is_empty() && !middle.contains('.'))
-            }
-        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! The command line program: parses the arguments, reads the configuration, and runs the command.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io::{IsTerminal, stderr, stdin, stdout};
 use std::process::ExitCode;
@@ -7,10 +8,13 @@ use std::time::Duration;
 
 use ackdrop::cli::{Cli, Command, CommandError, CommandOutcome, Console, Output, demo, serve};
 use ackdrop::config::{self, Config, LogFormat};
+use ackdrop::ledger::rfc3339;
 use clap::Parser;
 use mimalloc::MiMalloc;
+use time::OffsetDateTime;
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
+use tracing_subscriber::fmt::{format::Writer, time::FormatTime};
 use tracing_subscriber::{Layer, fmt, layer::SubscriberExt, registry, util::SubscriberInitExt};
 
 /// A suite that is left running for weeks frees and allocates small objects all the time. The C library's allocator gets slower and slower then.
@@ -93,6 +97,7 @@ fn log_to(err: &Output, format: LogFormat) {
     let err = err.clone();
     let layer = fmt::layer()
         .with_writer(move || err.clone())
+        .with_timer(LogTime)
         .with_target(false)
         .with_ansi(stderr().is_terminal());
     let layer = match format {
@@ -104,4 +109,46 @@ fn log_to(err: &Output, format: LogFormat) {
         .with_default(LevelFilter::WARN)
         .with_target("ackdrop", LevelFilter::INFO);
     registry().with(layer.with_filter(filter)).init();
+}
+
+/// The time of a log line, in RFC 3339. Every request has a line, so the part up to the second is formatted once.
+struct LogTime;
+
+impl LogTime {
+    fn write(out: &mut impl std::fmt::Write, time: OffsetDateTime) -> std::fmt::Result {
+        thread_local!(static LAST: RefCell<Option<(i64, String)>> = const { RefCell::new(None) });
+        LAST.with_borrow_mut(|last| {
+            let second = time.unix_timestamp();
+            last.take_if(|(formatted, _)| *formatted != second);
+            let (_, text) = last.get_or_insert_with(|| (second, rfc3339(Some(time)).unwrap_or_default()));
+            let whole_seconds = text.get(.."2026-01-01T00:00:00".len()).unwrap_or_default();
+            write!(out, "{whole_seconds}.{:06}Z", time.microsecond())
+        })
+    }
+}
+
+impl FormatTime for LogTime {
+    fn format_time(&self, out: &mut Writer<'_>) -> std::fmt::Result {
+        Self::write(out, OffsetDateTime::now_utc())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_time_of_a_log_line_follows_the_clock() {
+        for expected in [
+            "2026-12-31T23:59:59.000042Z",
+            "2026-12-31T23:59:59.999999Z",
+            "2027-01-01T00:00:00.000000Z",
+            "2026-12-31T23:59:58.500000Z",
+        ] {
+            let time = OffsetDateTime::parse(expected, &time::format_description::well_known::Rfc3339).unwrap();
+            let mut written = String::new();
+            LogTime::write(&mut written, time).unwrap();
+            assert_eq!(written, expected);
+        }
+    }
 }

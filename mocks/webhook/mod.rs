@@ -175,8 +175,13 @@ fn rest(path: &str) -> Option<&str> {
 /// An id counts only within its target: senders deliver one message to several targets under one id, and those are no duplicates.
 fn correlate(request: &HttpRequest, rest: &str) -> (Option<Arc<str>>, Correlation) {
     let target = &*target::bytes(rest);
-    for by in ["webhook-id", "idempotency-key"] {
-        let value = request.headers.get(by).map(|value| value.as_bytes().trim_ascii());
+    static KEY_HEADERS: [http::HeaderName; 2] = [
+        http::HeaderName::from_static("webhook-id"),
+        http::HeaderName::from_static("idempotency-key"),
+    ];
+    for header in &KEY_HEADERS {
+        let by = header.as_str();
+        let value = request.headers.get(header).map(|value| value.as_bytes().trim_ascii());
         if let Some(value) = value.filter(|value| !value.is_empty()) {
             let hash = hash([b"webhook", by.as_bytes(), target, value]);
             return (Some(escape_non_utf8(value).into()), Correlation { by, hash });

@@ -60,7 +60,7 @@ pub async fn run_mock_pipeline<P: Provider>(
 ) {
     handle.set_fallback(Outcome::Failed);
     let handler = MockHandler::new(provider, request, &handle);
-    run_pipeline(pipeline, handler, handle, responder).await;
+    AttemptRun::new(pipeline, handler, handle, responder).run().await;
 }
 
 /// Runs the pipeline with a handler, up to the answer.
@@ -72,14 +72,7 @@ pub async fn run_pipeline<E: AttemptHandler>(
     handle: AttemptHandle,
     responder: Responder,
 ) {
-    // Boxed, because each step hands it to the next.
-    let attempt = Box::new(AttemptRun {
-        pipeline,
-        handler,
-        handle,
-        responder,
-    });
-    attempt.run().await;
+    AttemptRun::new(pipeline, handler, handle, responder).run().await;
 }
 
 /// An attempt in the pipeline.
@@ -91,6 +84,16 @@ struct AttemptRun<E: AttemptHandler> {
 }
 
 impl<E: AttemptHandler> AttemptRun<E> {
+    /// Boxed, because each step hands it to the next.
+    fn new(pipeline: Arc<Pipeline>, handler: E, handle: AttemptHandle, responder: Responder) -> Box<Self> {
+        Box::new(Self {
+            pipeline,
+            handler,
+            handle,
+            responder,
+        })
+    }
+
     /// Asks the rules before the commit.
     async fn run(self: Box<Self>) {
         let (handler, rules, id) = (&self.handler, &self.pipeline.rules, self.handle.id());

@@ -228,7 +228,7 @@ impl OverLimit {
         context: &ServerContext,
         stop: &CancellationToken,
         (stream, peer): (ClientStream, Peer),
-        respond: impl Fn(Arc<HttpConnection>, Request<RequestBody>) -> F,
+        respond: impl Fn(Arc<HttpConnection>, Request<RequestBody>) -> F + Sync,
     ) where
         F: Future<Output = ResponseResult> + Send,
     {

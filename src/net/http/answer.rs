@@ -94,7 +94,8 @@ pub(crate) fn own(response: impl IntoResponse) -> Response<ResponseBody> {
 ///
 /// Fails with a message about the first rule that cannot be parsed.
 pub(crate) fn parse_fault_headers(head: &request::Parts) -> Result<Vec<RequestRule>, String> {
-    let values = head.headers.get_all("x-ackdrop-fault").iter();
+    static FAULT: HeaderName = HeaderName::from_static("x-ackdrop-fault");
+    let values = head.headers.get_all(&FAULT).iter();
     let parsed = values.map(|value| parse_header(&String::from_utf8_lossy(value.as_bytes())));
     parsed
         .collect::<Result<_, _>>()

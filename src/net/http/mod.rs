@@ -228,7 +228,7 @@ pub(crate) async fn serve<F>(
     stop: &CancellationToken,
     stream: ClientStream,
     peer: Peer,
-    respond: impl Fn(Arc<HttpConnection>, Request<RequestBody>) -> F,
+    respond: impl Fn(Arc<HttpConnection>, Request<RequestBody>) -> F + Sync,
 ) where
     F: Future<Output = ResponseResult> + Send,
 {
@@ -302,7 +302,7 @@ impl ConnectionDriver<'_> {
         &self,
         stream: ClientStream,
         socket: &Socket,
-        respond: impl Fn(Arc<HttpConnection>, Request<RequestBody>) -> F,
+        respond: impl Fn(Arc<HttpConnection>, Request<RequestBody>) -> F + Sync,
     ) -> DrivenConnection
     where
         F: Future<Output = ResponseResult> + Send,
@@ -315,8 +315,12 @@ impl ConnectionDriver<'_> {
         } = *self;
         let service = service_fn(|request| {
             let (request, rest) = RequestBody::of(request, limits.idle);
-            let response = respond(Arc::clone(connection), request);
-            Box::pin(async move { Ok::<_, ConnectionEnded>(connection.finish(response.await?, rest).await) })
+            let respond = &respond;
+            // Called inside the block, which would otherwise hold its large future twice.
+            Box::pin(async move {
+                let response = respond(Arc::clone(connection), request).await?;
+                Ok::<_, ConnectionEnded>(connection.finish(response, rest).await)
+            })
         });
         let mut hyper = http1::Builder::new()
             .timer(TokioTimer::new())

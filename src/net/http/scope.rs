@@ -19,7 +19,8 @@ pub(crate) fn split_prefix(path: &str) -> (Option<&str>, &str) {
 
 /// Reads the scope in `X-Ackdrop-Scope`.
 pub(crate) fn header_scope(head: &request::Parts) -> Option<Result<Scope, InvalidScope>> {
-    let value = head.headers.get("x-ackdrop-scope")?;
+    static SCOPE: HeaderName = HeaderName::from_static("x-ackdrop-scope");
+    let value = head.headers.get(&SCOPE)?;
     Some(Scope::parse(&String::from_utf8_lossy(value.as_bytes())))
 }
 
