@@ -13,6 +13,7 @@ mod order;
 mod patience;
 mod protocol;
 mod register;
+mod reuse;
 mod smtp;
 pub(crate) mod support;
 mod trouble;
