@@ -1,11 +1,12 @@
 //! The entries of the journal and their indexes. Plain data behind the journal's lock.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use foldhash::HashMap;
 
 use super::Entry;
+use super::ascending::AscendingMap;
 
 /// The maximum number of entries that are evicted in one call, so that the journal's lock is never held for long.
 const MAX_EVICTED: usize = 16;
@@ -15,9 +16,9 @@ const MIN_ENTRIES: usize = 100;
 #[derive(Debug, Default)]
 pub(super) struct Entries {
     /// Boxed, because the map moves its values around and keeps room for twice as many.
-    all: BTreeMap<u64, Box<Entry>>,
+    all: AscendingMap<Box<Entry>>,
     /// Entry ids by the revision of the last change. A reader that was away finds every entry that it missed.
-    by_revision: BTreeMap<u64, u64>,
+    by_revision: AscendingMap<u64>,
     /// The ids of each scope's entries since its last reset, in ascending order.
     by_scope: HashMap<Arc<str>, VecDeque<u64>>,
     /// Evicted entries whose attempts have not ended. They are still needed for the log.
@@ -76,12 +77,7 @@ impl Entries {
             if count <= limit && (count <= MIN_ENTRIES || self.excess_text_bytes <= excess_text_bytes) {
                 break;
             }
-            let Some(old) = self
-                .all
-                .first_key_value()
-                .map(|(id, _)| *id)
-                .and_then(|id| self.remove(id))
-            else {
+            let Some(old) = self.all.first_key().and_then(|id| self.remove(id)) else {
                 break;
             };
             let ids = self.by_scope.get_mut(&old.scope);
@@ -121,40 +117,36 @@ impl Entries {
         if self.removed > 0 && self.get(id).is_none() {
             return None;
         }
-        let entry = self.all.get_mut(&id)?;
+        let entry = self.all.get_mut(id)?;
         let (was_closed, old_long_texts) = (entry.closed(), entry.excess_text_bytes());
         change(entry);
         self.excess_text_bytes = self.excess_text_bytes + entry.excess_text_bytes() - old_long_texts;
         let line = (!was_closed && entry.closed()).then(|| entry.log_line());
         self.revision += 1;
         let old_revision = std::mem::replace(&mut entry.revision, self.revision);
-        self.by_revision.remove(&old_revision);
+        self.by_revision.remove(old_revision);
         self.by_revision.insert(self.revision, id);
         line
     }
 
     /// Returns an entry, unless it was removed. An evicted one is found until its attempt ends.
     pub(super) fn get(&self, id: u64) -> Option<&Entry> {
-        let listed = self
-            .all
-            .get(&id)
-            .map(Box::as_ref)
-            .filter(|entry| self.is_current(entry));
+        let listed = self.all.get(id).map(Box::as_ref).filter(|entry| self.is_current(entry));
         listed.or_else(|| self.in_flight.get(&id))
     }
 
     /// Iterates over all entries in the order of arrival.
     pub(super) fn all(&self) -> impl DoubleEndedIterator<Item = &Entry> {
         self.all
-            .values()
+            .values_from(0)
             .map(Box::as_ref)
             .filter(|entry| self.is_current(entry))
     }
 
     /// Iterates over the entries that changed after a revision, in the order of their last change.
     pub(super) fn changed_since(&self, since: u64) -> impl Iterator<Item = &Entry> {
-        let changed = self.by_revision.range(since.saturating_add(1)..);
-        changed.filter_map(|(_, id)| self.get(*id))
+        let changed = self.by_revision.values_from(since.saturating_add(1));
+        changed.filter_map(|id| self.get(*id))
     }
 
     /// Removes the entries of one scope, or all. The time does not depend on their number.
@@ -195,8 +187,8 @@ impl Entries {
     }
 
     fn remove(&mut self, id: u64) -> Option<Entry> {
-        let entry = self.all.remove(&id)?;
-        self.by_revision.remove(&entry.revision);
+        let entry = self.all.remove(id)?;
+        self.by_revision.remove(entry.revision);
         self.excess_text_bytes -= entry.excess_text_bytes();
         Some(*entry)
     }

@@ -4,6 +4,7 @@
 //! detailed entries. Counts are never evicted. The journal is bounded, and reports how many entries it evicted.
 
 mod answering;
+mod ascending;
 mod bodies;
 mod counts;
 mod entries;
