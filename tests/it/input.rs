@@ -84,6 +84,21 @@ async fn too_many_and_too_long_headers_are_431() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_limit_of_headers_is_exact() {
+    for limit in [99, ConnectionLimits::default().headers, 101] {
+        with(limited(|limits| limits.headers = limit), async |app: &App| {
+            for (count, status) in [(limit, "HTTP/1.1 200"), (limit + 1, "HTTP/1.1 431")] {
+                let others: String = (1..count).map(|n| format!("x-{n}: 1\r\n")).collect();
+                let head = format!("POST /hooks/a HTTP/1.1\r\nconnection: close\r\n{others}\r\n");
+                let (answer, _) = exchange(app, head.as_bytes()).await;
+                assert!(answer.starts_with(status), "{count} of {limit}: {answer}");
+            }
+        })
+        .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_body_past_its_limit_is_413_whether_announced_or_not() {
     with(limited(|limits| limits.http_body = 1000), async |app: &App| {
         let body = format!("{{\"reference\": \"{}\"}}", "x".repeat(1000));
@@ -229,6 +244,29 @@ async fn a_slow_head_and_a_slow_body_end_with_the_idle_time() {
         assert!(answer.text().contains("too slowly"), "{}", answer.text());
         let counts = app.counts("orders").await;
         assert_eq!((counts.incomplete, counts.answered, app.effects("order")), (1, 1, 0));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_idle_time_begins_again_after_each_response_however_long_that_took() {
+    const IDLE: Duration = Duration::from_secs(1);
+    with(limited(|limits| limits.idle = IDLE), async |app: &App| {
+        let mut conn = app.connect().await;
+        let delayed = Call::order("slow").fault("delay; delay=1200ms");
+        for call in [
+            Call::order("a"),
+            Call::order("b"),
+            Call::order("c"),
+            delayed,
+            Call::order("d"),
+        ] {
+            conn.send(&call.bytes()).await;
+            assert_eq!(conn.answer().await.status, 201);
+            assert!(conn.is_silent(IDLE * 2 / 5).await);
+        }
+        assert_eq!(conn.rest().await.0, b"");
+        assert_eq!(app.counts("orders").await.answered, 5);
     })
     .await;
 }

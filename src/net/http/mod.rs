@@ -3,6 +3,7 @@
 mod answer;
 pub(crate) mod body;
 pub(crate) mod cors;
+mod head_timer;
 pub(crate) mod hop;
 mod request_body;
 pub(crate) mod scope;
@@ -22,7 +23,7 @@ use http::{Request, Response, StatusCode};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::upgrade::OnUpgrade;
-use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::rt::TokioIo;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
@@ -36,6 +37,7 @@ use super::{ConnectionLimits, ServerContext};
 use crate::attempt::{ResponseAction, RunningAttempt};
 use crate::ledger::{Ledger, Peer};
 
+use head_timer::HeadTimer;
 use request_body::UnreadBody;
 
 pub(crate) use answer::{ResponseResult, answer, own, parse_fault_headers};
@@ -43,6 +45,8 @@ pub(crate) use request_body::RequestBody;
 
 /// How long a response that is being sent may go on when the suite stops.
 const STOP_GRACE: Duration = Duration::from_millis(300);
+/// hyper's own limit for the number of headers. It parses more slowly once a limit is set, even this one.
+const HYPER_MAX_HEADERS: usize = 100;
 
 /// The error that ends a connection without a response, in the way that [`HttpConnection::end`] or [`HttpConnection::hand_over`] has set.
 #[derive(Debug, thiserror::Error)]
@@ -322,10 +326,13 @@ impl ConnectionDriver<'_> {
                 Ok::<_, ConnectionEnded>(connection.finish(response, rest).await)
             })
         });
-        let mut hyper = http1::Builder::new()
-            .timer(TokioTimer::new())
+        let mut builder = http1::Builder::new();
+        if limits.headers != HYPER_MAX_HEADERS {
+            builder.max_headers(limits.headers);
+        }
+        let mut hyper = builder
+            .timer(HeadTimer::new())
             .header_read_timeout(limits.idle)
-            .max_headers(limits.headers)
             .max_buf_size(limits.head_size)
             .half_close(false)
             .pipeline_flush(false)
