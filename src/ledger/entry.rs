@@ -80,7 +80,7 @@ pub struct RecordedResponse {
 pub enum RecordedContent {
     /// Bytes, which may be evicted when the memory budget is used up.
     Body(Evictable<Bytes>),
-    /// A version of an object, rendered on demand.
+    /// A few bytes, or a version of an object that is rendered on demand. Neither is evicted.
     Content(Content),
 }
 

@@ -12,6 +12,9 @@ use super::bodies::text_budget;
 use super::entries::{Entries, RemovedEntries};
 use super::{Bodies, Content, Entry, Evictable, RecordedContent, RecordedResponse, Reply, StoredBody, secrets};
 
+/// The size in bytes up to which the body of an answer takes less memory than the means to evict it.
+const TINY_ANSWER: usize = 64;
+
 /// The limits of the journal. They never affect the counts.
 #[derive(Clone, Copy, Debug)]
 pub struct JournalLimits {
@@ -250,9 +253,13 @@ impl Ledger {
         self.0.bodies.keep_part(head, part, (size, hash))
     }
 
-    /// Stores the body of an answer within the memory budget.
+    /// Stores the body of an answer within the memory budget. A tiny one stays with its entry instead.
     #[must_use]
     pub fn keep_answer(&self, content: Bytes) -> RecordedContent {
+        if content.len() <= TINY_ANSWER {
+            // A copy, since the bytes may be a part of a large buffer.
+            return RecordedContent::Content(Content::Bytes(Bytes::copy_from_slice(&content)));
+        }
         RecordedContent::Body(self.0.bodies.keep_answer(content))
     }
 

@@ -124,3 +124,26 @@ async fn past_the_bytes_of_bodies_the_oldest_bodies_go_and_their_mails_stay_list
     )
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_tiny_response_stays_with_its_entry_when_bodies_are_evicted() {
+    let limits = JournalLimits {
+        bodies: 0,
+        ..JournalLimits::default()
+    };
+    with(
+        |b| b.ledger(limits),
+        async |app: &App| {
+            let tiny = app.call(Call::post("/hooks/a").body("{}")).await.text();
+            assert!(app.call(Call::post("/hooks")).await.text().len() > 64);
+            app.settled().await;
+            let events = app.admin(Call::get("/_events")).await;
+            let body = |n: usize, part: &str| &events["events"][n][part]["body"];
+            assert_eq!(
+                [body(0, "request"), body(0, "answer"), body(1, "answer")],
+                [&json!(null), &json!(tiny), &json!(null)]
+            );
+        },
+    )
+    .await;
+}
