@@ -168,6 +168,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
                 .or_default()
                 .push(figures);
         }
+        // So that no server always follows the same other.
+        cases.reverse();
     }
 
     let mut out = std::io::stdout();
@@ -191,7 +193,11 @@ async fn main() -> Result<(), Box<dyn Error>> {
         let verdict = if is_reached { "yes" } else { "**no**" };
         writeln!(out, "| {what} | {figure:.2} | {sign} {goal} | {verdict} |")
     };
-    let ratio = |work, other, figure| of(work, suite.name, figure) / of(work, other, figure);
+    // Within each round, because the machine's speed changes between them.
+    let ratio = |work, other, figure: fn(&Figures) -> f64| {
+        let pairs = results[&(work, suite.name)].iter().zip(&results[&(work, other)]);
+        median(pairs.map(|(own, other)| figure(own) / figure(other)))
+    };
     let baseline_goals = [CHARGE, WEBHOOK, RELAY, MAIL].map(|work| (work.0, BASELINE, 1.0));
     for (work, other, goal) in RATE_GOALS.into_iter().chain(baseline_goals) {
         if results.contains_key(&(work, other)) {
