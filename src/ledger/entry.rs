@@ -263,7 +263,7 @@ impl Entry {
     /// Returns the JSON that `GET /_events` shows, with at most `max_bytes` of each body and of each block of headers.
     #[must_use]
     pub fn render(&self, max_bytes: usize) -> serde_json::Value {
-        let shown = |content: &[u8]| shown(content, max_bytes);
+        let shown = |content: &[u8]| super::secrets::clean_start(content, max_bytes);
         let hex = |bytes: &[u8]| bytes.iter().map(|b| format!("{b:02x}")).collect::<String>();
         let correlations: serde_json::Map<_, _> = self
             .correlations
@@ -338,11 +338,6 @@ fn one_word(text: &str) -> std::borrow::Cow<'_, str> {
     } else {
         text.into()
     }
-}
-
-fn shown(content: &[u8], max_bytes: usize) -> String {
-    let text = String::from_utf8_lossy(&content[..content.len().min(max_bytes)]);
-    super::secrets::clean(&text).into_owned()
 }
 
 impl RecordedContent {

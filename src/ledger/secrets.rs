@@ -121,18 +121,35 @@ pub fn clean_head(headers: &http::HeaderMap) -> String {
 /// Returns a text without secrets. Borrows the text if it has none.
 #[must_use]
 pub fn clean(text: &str) -> Cow<'_, str> {
+    clean_until(text, text.len())
+}
+
+/// Returns the first `max_bytes` as a text without secrets. A secret that the cut would divide is replaced as a whole.
+pub(crate) fn clean_start(bytes: &[u8], max_bytes: usize) -> String {
+    /// How far behind the cut a secret may end. Its first part alone may not look like one.
+    const LOOKAHEAD: usize = 4_096;
+    if max_bytes == 0 {
+        return String::new();
+    }
+    let text_of = |length: usize| String::from_utf8_lossy(&bytes[..bytes.len().min(length)]);
+    let text = text_of(max_bytes.saturating_add(LOOKAHEAD));
+    clean_until(&text, text.floor_char_boundary(text_of(max_bytes).len())).into_owned()
+}
+
+/// Returns a text up to `end`, without the secrets that begin before it.
+fn clean_until(text: &str, end: usize) -> Cow<'_, str> {
     let mut out: Option<String> = None;
     let mut copied = 0;
-    for range in ranges(text) {
+    for range in ranges(text).take_while(|range| range.start < end) {
         let out = out.get_or_insert_with(|| String::with_capacity(text.len()));
         out.push_str(&text[copied..range.start]);
         copied = range.end;
         out.push_str(&mark(text[range].as_bytes()));
     }
     match out {
-        None => Cow::Borrowed(text),
+        None => Cow::Borrowed(&text[..end]),
         Some(mut out) => {
-            out.push_str(&text[copied..]);
+            out.push_str(&text[copied.min(end)..end]);
             Cow::Owned(out)
         }
     }

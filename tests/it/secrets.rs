@@ -157,3 +157,20 @@ async fn what_is_replaced_can_still_be_told_apart() {
     )
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_response_that_is_shown_in_part_has_no_part_of_a_secret() {
+    with(
+        |b| b,
+        async |app: &App| {
+            let settings = json!({"body": format!("postgres://u:{URL_PASSWORD}@h/db")});
+            app.admin(Call::new("PUT", "/_hooks/a").json(&settings)).await;
+            app.call(Call::post("/hooks/a")).await;
+            app.settled().await;
+            let events = app.admin(Call::get("/_events?body_bytes=21")).await;
+            let shown = events["events"][0]["answer"]["body"].as_str().unwrap();
+            assert!(shown.starts_with("postgres://u:[secret:"), "{shown}");
+        },
+    )
+    .await;
+}

@@ -84,8 +84,7 @@ fn send_error(send_error: &SendError) -> Value {
 }
 
 fn body(report: &DeliveryReport) -> String {
-    let text = String::from_utf8_lossy(&report.body[..report.body.len().min(SHOWN)]);
-    secrets::clean(&text).into_owned()
+    secrets::clean_start(&report.body, SHOWN)
 }
 
 /// Renders times in milliseconds since the call began to deliver.

@@ -136,6 +136,6 @@ pub(super) fn add(fields: &mut Fields, name: &str, value: &str) {
         if !known.is_empty() && room > 0 {
             known.push_str(", ");
         }
-        known.push_str(&secrets::clean(&value[..value.floor_char_boundary(room)]));
+        known.push_str(&secrets::clean_start(value.as_bytes(), value.floor_char_boundary(room)));
     }
 }

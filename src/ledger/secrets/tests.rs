@@ -6,6 +6,27 @@ use super::*;
 
 const JWT: &str = "eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiIxMjM0NTY3ODkwIn0.dozjgNryP4J3jVmNHl0w5N_XgL0n3I9PlFUP0THsR8U";
 
+#[test]
+fn a_cut_shows_no_part_of_a_secret() {
+    for (before, secret, after) in [
+        (&b"postgres://u:"[..], "hunter22", "@h/db"),
+        (b"\xff\xfe card ", "4242424242424242", " paid"),
+        ("für ".as_bytes(), JWT, "."),
+    ] {
+        let bytes = [before, secret.as_bytes(), after.as_bytes()].concat();
+        let hidden = format!("{}{}", String::from_utf8_lossy(before), mark(secret.as_bytes()));
+        assert_eq!(clean_start(&bytes, before.len()), String::from_utf8_lossy(before));
+        for length in 1..=secret.len() {
+            assert_eq!(clean_start(&bytes, before.len() + length), hidden);
+        }
+        assert_eq!(clean_start(&bytes, usize::MAX), hidden + after);
+    }
+    assert_eq!(
+        [0, 1, 2, 5].map(|cut| clean_start("a🙂b".as_bytes(), cut)),
+        ["", "a", "a", "a🙂"]
+    );
+}
+
 /// Checks that the secret is removed from a text, and that a second pass finds nothing more.
 fn assert_removed(text: &str, secret: &str) {
     let once = clean(text).into_owned();
