@@ -3,42 +3,31 @@
 
 #[expect(dead_code, reason = "a fixed number of requests is for the other program")]
 mod load;
+mod results;
 mod server;
 
-use std::collections::BTreeMap;
 use std::error::Error;
 use std::io::Write as _;
 use std::net::SocketAddr;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use load::{Load, Until, median};
+use load::{Load, median};
+use results::{Case, Results};
 use server::Server;
 
 /// How long each server is measured in a round.
 const DURATION: Duration = Duration::from_secs(2);
 /// How long it works before that. A relay needs a second to learn that its upstream keeps connections open.
 const WARM_UP: Duration = Duration::from_millis(1_500);
+/// How many turns ackdrop and its baseline each get. Two builds differ by a few percent, and the machine's speed by more within seconds.
+const TURNS: usize = 100;
+/// How long one of these turns takes.
+const TURN: Duration = Duration::from_millis(250);
 const CHARGE: (&str, Load) = ("charge", Load::Http(load::charge));
 const WEBHOOK: (&str, Load) = ("webhook", Load::Http(load::webhook));
 const RELAY: (&str, Load) = ("HTTP relay", Load::Http(load::relayed));
 const MAIL: (&str, Load) = ("mail of 10 KB", Load::Mail);
-
-/// A server under load.
-struct Case<'s> {
-    /// The work that is compared, and its requests.
-    work: (&'static str, Load),
-    server: &'s Server,
-    to: SocketAddr,
-}
-
-/// The results of one round.
-#[derive(Clone, Copy)]
-struct Figures {
-    per_second: f64,
-    cpu_micros: f64,
-    median_micros: f64,
-}
 
 /// A server that others use. It is left out if it is not installed.
 struct Peer {
@@ -125,30 +114,27 @@ async fn main() -> Result<(), Box<dyn Error>> {
         ("ackdrop", start_and_memory(&ackdrop)?),
         (BARE, start_and_memory(&bare_command)?),
     ];
-    let suite = Server::that_prints_its_address("ackdrop", &mut ackdrop())?;
-    let mut baseline = None;
+    let mut beside_baseline = Results::default();
     if let Some(program) = std::env::var_os("BENCH_BASELINE") {
-        let ports = [server::free_address()?, server::free_address()?];
-        let command = || serve(Command::new(&program), ports);
+        let other_ports = [server::free_address()?, server::free_address()?];
+        let command = || serve(Command::new(&program), other_ports);
         idle.push((BASELINE, start_and_memory(&command)?));
-        baseline = Some((Server::that_prints_its_address(BASELINE, &mut command())?, ports));
+        let own = Server::that_prints_its_address("ackdrop", &mut ackdrop())?;
+        let other = Server::that_prints_its_address(BASELINE, &mut command())?;
+        for (own, other) in cases_of(&own, ports).into_iter().zip(cases_of(&other, other_ports)) {
+            let mut pair = [own, other];
+            Results::default().measure(&mut pair, 1, WARM_UP, DURATION).await?;
+            beside_baseline.measure(&mut pair, TURNS, Duration::ZERO, TURN).await?;
+        }
     }
+    let ports = [server::free_address()?, server::free_address()?];
+    let suite = Server::that_prints_its_address("ackdrop", &mut serve(server::ackdrop(), ports))?;
     let peers: Vec<_> = PEERS
         .iter()
         .filter_map(|peer| Some((peer, peer.start(bare.address)?)))
         .collect();
     let case = |work, server, to| Case { work, server, to };
-    let mut cases = Vec::new();
-    let baseline = baseline.as_ref().map(|(server, ports)| (server, *ports));
-    for (build, [relay, mail]) in [(&suite, ports)].into_iter().chain(baseline) {
-        let works = [
-            (CHARGE, build.address),
-            (WEBHOOK, build.address),
-            (RELAY, relay),
-            (MAIL, mail),
-        ];
-        cases.extend(works.map(|(work, to)| case(work, build, to)));
-    }
+    let mut cases = Vec::from(cases_of(&suite, ports));
     cases.extend([CHARGE, WEBHOOK, RELAY].map(|work| case(work, &bare, bare.address)));
     cases.extend(
         peers
@@ -157,32 +143,14 @@ async fn main() -> Result<(), Box<dyn Error>> {
     );
     // Side by side in time too, because the speed of a machine changes.
     cases.sort_by_key(|case| case.work.0);
-    let mut results: BTreeMap<(&str, &str), Vec<Figures>> = BTreeMap::new();
-    for _ in 0..rounds {
-        for case in &cases {
-            let figures = measure(case)
-                .await
-                .map_err(|error| format!("{} by {}: {error}", case.work.0, case.server.name))?;
-            results
-                .entry((case.work.0, case.server.name))
-                .or_default()
-                .push(figures);
-        }
-        // So that no server always follows the same other.
-        cases.reverse();
-    }
+    let mut results = Results::default();
+    results.measure(&mut cases, rounds, WARM_UP, DURATION).await?;
 
     let mut out = std::io::stdout();
-    let of = |work, server, figure: fn(&Figures) -> f64| median(results[&(work, server)].iter().map(figure));
-    writeln!(out, "{}\n", machine())?;
-    writeln!(
-        out,
-        "| work | server | per second | CPU of each | median time |\n| --- | --- | ---: | ---: | ---: |"
-    )?;
-    for (work, server) in results.keys().copied() {
-        let figures: [fn(&Figures) -> f64; 3] = [|f| f.per_second, |f| f.cpu_micros, |f| f.median_micros];
-        let [rate, cpu, time] = figures.map(|figure| of(work, server, figure));
-        writeln!(out, "| {work} | {server} | {rate:.0} | {cpu:.0} µs | {time:.0} µs |")?;
+    writeln!(out, "{}", machine())?;
+    results.print(&mut out)?;
+    if beside_baseline.has(CHARGE.0, BASELINE) {
+        beside_baseline.print(&mut out)?;
     }
     writeln!(
         out,
@@ -193,25 +161,17 @@ async fn main() -> Result<(), Box<dyn Error>> {
         let verdict = if is_reached { "yes" } else { "**no**" };
         writeln!(out, "| {what} | {figure:.2} | {sign} {goal} | {verdict} |")
     };
-    // Within each round, because the machine's speed changes between them.
-    let ratio = |work, other, figure: fn(&Figures) -> f64| {
-        let pairs = results[&(work, suite.name)].iter().zip(&results[&(work, other)]);
-        median(pairs.map(|(own, other)| figure(own) / figure(other)))
-    };
-    let baseline_goals = [CHARGE, WEBHOOK, RELAY, MAIL].map(|work| (work.0, BASELINE, 1.0));
-    for (work, other, goal) in RATE_GOALS.into_iter().chain(baseline_goals) {
-        if results.contains_key(&(work, other)) {
-            row(
-                &format!("rate beside {other}: {work}"),
-                ratio(work, other, |f| f.per_second),
-                '≥',
-                goal,
-            )?;
+    let goals = RATE_GOALS.map(|(work, other, goal)| (&results, work, other, goal));
+    let baseline_goals = [CHARGE, WEBHOOK, RELAY, MAIL].map(|work| (&beside_baseline, work.0, BASELINE, 1.0));
+    for (results, work, other, goal) in goals.into_iter().chain(baseline_goals) {
+        if results.has(work, other) {
+            let ratio = results.ratio(work, [suite.name, other], |f| f.per_second);
+            row(&format!("rate beside {other}: {work}"), ratio, '≥', goal)?;
         }
     }
-    if results.contains_key(&(RELAY.0, "Toxiproxy")) {
+    if results.has(RELAY.0, "Toxiproxy") {
         let [own, other, direct] =
-            [suite.name, "Toxiproxy", BARE].map(|server| of(RELAY.0, server, |f| f.median_micros));
+            [suite.name, "Toxiproxy", BARE].map(|server| results.median(RELAY.0, server, |f| f.median_micros));
         row(
             "added median time beside Toxiproxy",
             (own - direct) / (other - direct),
@@ -222,7 +182,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     for (work, goal) in CPU_GOALS {
         row(
             &format!("CPU beside {BARE}: {work}"),
-            ratio(work, BARE, |f| f.cpu_micros),
+            results.ratio(work, [suite.name, BARE], |f| f.cpu_micros),
             '≤',
             goal,
         )?;
@@ -241,6 +201,17 @@ async fn main() -> Result<(), Box<dyn Error>> {
         writeln!(out, "- {} is version {}.", peer.name, said(peer.version))?;
     }
     Ok(())
+}
+
+/// Returns the works of a build of ackdrop, which has its relay and its mail server at these addresses.
+fn cases_of(server: &Server, [relay, mail]: [SocketAddr; 2]) -> [Case<'_>; 4] {
+    let works = [
+        (CHARGE, server.address),
+        (WEBHOOK, server.address),
+        (RELAY, relay),
+        (MAIL, mail),
+    ];
+    works.map(|(work, to)| Case { work, server, to })
 }
 
 impl Peer {
@@ -301,17 +272,4 @@ fn start_and_memory(command: &dyn Fn() -> Command) -> Result<[f64; 3], Box<dyn E
         starts.push([start, server.memory("VmRSS")?, server.memory("RssAnon")?]);
     }
     Ok([0, 1, 2].map(|figure| median(starts.iter().map(|start| start[figure]))))
-}
-
-async fn measure(case: &Case<'_>) -> Result<Figures, Box<dyn Error>> {
-    let load = case.work.1;
-    load::send(load, case.to, Until::Elapsed(WARM_UP)).await?;
-    let before = case.server.cpu()?;
-    let answered = load::send(load, case.to, Until::Elapsed(DURATION)).await?;
-    let cpu = case.server.cpu()? - before;
-    Ok(Figures {
-        per_second: answered.count as f64 / answered.time.as_secs_f64(),
-        cpu_micros: cpu.as_secs_f64() * 1e6 / answered.count as f64,
-        median_micros: answered.median.as_secs_f64() * 1e6,
-    })
 }
