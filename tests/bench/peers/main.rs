@@ -29,6 +29,9 @@ const WEBHOOK: (&str, Load) = ("webhook", Load::Http(load::webhook));
 const RELAY: (&str, Load) = ("HTTP relay", Load::Http(load::relayed));
 const MAIL: (&str, Load) = ("mail of 10 KB", Load::Mail);
 
+/// A server's name, and what makes the command that starts it.
+type Start<'c> = (&'static str, &'c dyn Fn() -> Command);
+
 /// A server that others use. It is left out if it is not installed.
 struct Peer {
     name: &'static str,
@@ -110,15 +113,15 @@ async fn main() -> Result<(), Box<dyn Error>> {
     };
     let ports = [server::free_address()?, server::free_address()?];
     let ackdrop = || serve(server::ackdrop(), ports);
-    let mut idle = vec![
-        ("ackdrop", start_and_memory(&ackdrop)?),
-        (BARE, start_and_memory(&bare_command)?),
-    ];
+    let other_ports = [server::free_address()?, server::free_address()?];
+    let baseline = std::env::var_os("BENCH_BASELINE").map(|program| move || serve(Command::new(&program), other_ports));
+    let mut commands: Vec<Start<'_>> = vec![("ackdrop", &ackdrop), (BARE, &bare_command)];
+    if let Some(command) = &baseline {
+        commands.push((BASELINE, command));
+    }
+    let idle = start_and_memory(&commands)?;
     let mut beside_baseline = Results::default();
-    if let Some(program) = std::env::var_os("BENCH_BASELINE") {
-        let other_ports = [server::free_address()?, server::free_address()?];
-        let command = || serve(Command::new(&program), other_ports);
-        idle.push((BASELINE, start_and_memory(&command)?));
+    if let Some(command) = &baseline {
         let own = Server::that_prints_its_address("ackdrop", &mut ackdrop())?;
         let other = Server::that_prints_its_address(BASELINE, &mut command())?;
         for (own, other) in cases_of(&own, ports).into_iter().zip(cases_of(&other, other_ports)) {
@@ -187,11 +190,11 @@ async fn main() -> Result<(), Box<dyn Error>> {
             goal,
         )?;
     }
-    let (_, [start, memory, _]) = idle[0];
+    let [start, memory, _] = idle[0];
     row("start in ms", start, '≤', 5.0)?;
     row("idle memory in MiB", memory, '≤', 8.0)?;
     writeln!(out)?;
-    for (name, [start, memory, data]) in idle {
+    for ((name, _), [start, memory, data]) in commands.iter().zip(idle) {
         writeln!(
             out,
             "- {name} starts in {start:.1} ms. Idle it takes {memory:.1} MiB: {data:.1} of data, the rest is code."
@@ -260,16 +263,19 @@ fn machine() -> String {
     )
 }
 
-/// Returns how long a start takes, in ms, the idle memory after it and the data in that, in MiB; medians of nine.
+/// Returns for each command how long a start takes, in ms, the idle memory after it and the data in that, in MiB. They start in turns.
 #[expect(clippy::disallowed_methods, reason = "idle memory is that after a while")]
-fn start_and_memory(command: &dyn Fn() -> Command) -> Result<[f64; 3], Box<dyn Error>> {
-    let mut starts = Vec::new();
-    for _ in 0..9 {
-        let begun = Instant::now();
-        let server = Server::that_prints_its_address("a server", &mut command())?;
-        let start = begun.elapsed().as_secs_f64() * 1e3;
-        std::thread::sleep(Duration::from_millis(50));
-        starts.push([start, server.memory("VmRSS")?, server.memory("RssAnon")?]);
+fn start_and_memory(commands: &[Start<'_>]) -> Result<Vec<[f64; 3]>, Box<dyn Error>> {
+    let mut starts = vec![Vec::new(); commands.len()];
+    for _ in 0..TURNS {
+        for ((name, command), starts) in commands.iter().zip(&mut starts) {
+            let begun = Instant::now();
+            let server = Server::that_prints_its_address(name, &mut command())?;
+            let start = begun.elapsed().as_secs_f64() * 1e3;
+            std::thread::sleep(Duration::from_millis(50));
+            starts.push([start, server.memory("VmRSS")?, server.memory("RssAnon")?]);
+        }
     }
-    Ok([0, 1, 2].map(|figure| median(starts.iter().map(|start| start[figure]))))
+    let medians = |starts: Vec<[f64; 3]>| [0, 1, 2].map(|figure| median(starts.iter().map(|start| start[figure])));
+    Ok(starts.into_iter().map(medians).collect())
 }
