@@ -27,6 +27,7 @@ mod leaving;
 mod limits;
 mod mailpit;
 mod memory;
+mod mock_server;
 mod objects;
 mod pipelined;
 mod proxy;

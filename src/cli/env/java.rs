@@ -50,6 +50,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
+    #[expect(clippy::disallowed_methods, reason = "too few awaits to use up the task's budget")]
     async fn a_port_is_used_only_if_the_same_suite_answers_there() {
         let (suite, port) = (MockServer::start().await, MockServer::start().await);
         let client = SuiteClient {

@@ -7,6 +7,7 @@ use serde_json::json;
 use tokio::process::Command;
 
 use super::{drill, post, workflow};
+use crate::mock_server::MockServer;
 use crate::support::{App, Call, with};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -38,7 +39,7 @@ async fn a_fast_worker_behind_a_slow_response_is_still_a_queue() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_delivery_of_a_signed_event_has_a_valid_signature_and_the_same_id() {
-    let receiver = wiremock::MockServer::start().await;
+    let receiver = MockServer::start().await;
     with(
         |b| b,
         async |app: &App| {

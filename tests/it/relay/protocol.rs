@@ -12,6 +12,7 @@ use tokio_rustls::TlsAcceptor;
 use wiremock::ResponseTemplate;
 
 use super::support::{Raw, read_head, received, spec, upstream};
+use crate::mock_server::MockServer;
 use crate::support::{App, Call, with};
 
 const CONTINUE: &[u8] = b"HTTP/1.1 100 Continue\r\n\r\n";
@@ -149,7 +150,7 @@ async fn an_upgrade_joins_the_two_and_each_direction_ends_by_itself() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_redirect_leads_back_into_the_scope_that_it_came_from() {
     for location in ["/new", "UPSTREAM/new"] {
-        let server = wiremock::MockServer::start().await;
+        let server = MockServer::start().await;
         let to = location.replace("UPSTREAM", &server.uri());
         let answer = ResponseTemplate::new(307).insert_header("location", to);
         wiremock::Mock::given(wiremock::matchers::any())
