@@ -11,7 +11,7 @@ use bytes::{Bytes, BytesMut};
 use http::{HeaderMap, StatusCode};
 use tokio::time::{Instant as Deadline, timeout_at};
 
-use super::{HttpSender, OpenConnection, ResolvedTarget, SendError, WebhookDelivery};
+use super::{HttpSender, MAX_ANSWER_BYTES, OpenConnection, ResolvedTarget, SendError, WebhookDelivery};
 use crate::ledger::{Arrival, Class, Fate, Outcome, Peer, RecordedResponse, secrets};
 use crate::store::{AttemptDecision, AttemptHandle, NoRoom, Scope, Store, Tx};
 
@@ -285,7 +285,12 @@ impl DeliveryAttempt {
     }
 
     fn record(&self, status: StatusCode, response: &ReceivedResponse) -> RecordedResponse {
-        let body = Bytes::from(secrets::clean_bytes(&response.body).into_owned());
+        // Reading may have stopped at the limit, in the middle of a secret.
+        let max_bytes = match response.send_error {
+            Some(_) => MAX_ANSWER_BYTES - secrets::LOOKAHEAD,
+            None => MAX_ANSWER_BYTES,
+        };
+        let body = Bytes::from(secrets::clean_first_bytes(&response.body, max_bytes).into_owned());
         RecordedResponse {
             status: status.as_u16(),
             headers: secrets::clean_head(&response.headers),

@@ -124,10 +124,11 @@ pub fn clean(text: &str) -> Cow<'_, str> {
     clean_until(text, text.len())
 }
 
+/// How far behind a cut a secret may end. Its first part alone may not look like one.
+pub(crate) const LOOKAHEAD: usize = 4_096;
+
 /// Returns the first `max_bytes` as a text without secrets. A secret that the cut would divide is replaced as a whole.
 pub(crate) fn clean_start(bytes: &[u8], max_bytes: usize) -> String {
-    /// How far behind the cut a secret may end. Its first part alone may not look like one.
-    const LOOKAHEAD: usize = 4_096;
     if max_bytes == 0 {
         return String::new();
     }
@@ -175,20 +176,27 @@ pub(crate) fn ranges(text: &str) -> impl Iterator<Item = Range<usize>> {
 /// Returns bytes without secrets. Invalid UTF-8 stays as it is, and each valid piece is searched by itself.
 #[must_use]
 pub fn clean_bytes(bytes: &[u8]) -> Cow<'_, [u8]> {
-    match std::str::from_utf8(bytes) {
-        Ok(text) => match clean(text) {
-            Cow::Borrowed(_) => Cow::Borrowed(bytes),
-            Cow::Owned(clean) => Cow::Owned(clean.into_bytes()),
-        },
-        Err(_) => {
-            let mut out = Vec::with_capacity(bytes.len());
-            for chunk in bytes.utf8_chunks() {
-                out.extend_from_slice(clean(chunk.valid()).as_bytes());
-                out.extend_from_slice(chunk.invalid());
-            }
-            Cow::Owned(out)
-        }
+    clean_first_bytes(bytes, bytes.len())
+}
+
+/// Returns the first `max_bytes` as [`clean_bytes`] does. A secret that the cut would divide is replaced as a whole.
+pub(crate) fn clean_first_bytes(bytes: &[u8], max_bytes: usize) -> Cow<'_, [u8]> {
+    let clean_piece = |text, room| match clean_until(text, text.floor_char_boundary(room)) {
+        Cow::Borrowed(clean) => Cow::Borrowed(clean.as_bytes()),
+        Cow::Owned(clean) => Cow::Owned(clean.into_bytes()),
+    };
+    if let Ok(text) = std::str::from_utf8(bytes) {
+        return clean_piece(text, max_bytes);
     }
+    let mut room = max_bytes.min(bytes.len());
+    let mut out = Vec::with_capacity(room);
+    for chunk in bytes.utf8_chunks() {
+        out.extend_from_slice(&clean_piece(chunk.valid(), room));
+        room = room.saturating_sub(chunk.valid().len());
+        out.extend(chunk.invalid().iter().take(room));
+        room = room.saturating_sub(chunk.invalid().len());
+    }
+    Cow::Owned(out)
 }
 
 /// Returns whether two bytes are worth a closer look. Few are.

@@ -1,7 +1,9 @@
 //! Secrets never enter: not the journal, not the counts, not mails, deliveries, holds or log lines.
 
 use serde_json::json;
+use wiremock::ResponseTemplate;
 
+use crate::relay::support::{spec, upstream};
 use crate::support::{App, Call, mail_text, with};
 
 const KEY: &str = "sk_test_51HxYzAbCdEfGhIjKl";
@@ -173,4 +175,33 @@ async fn a_response_that_is_shown_in_part_has_no_part_of_a_secret() {
         },
     )
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_body_that_is_recorded_in_part_has_no_part_of_a_secret() {
+    for (before, secret, after) in [("postgres://u:", URL_PASSWORD, "@h/db"), ("card ", CARD, " paid")] {
+        let part = &secret[..12];
+        let padding = " ".repeat((64 << 10) - before.len() - part.len());
+        let body = format!("{padding}{before}{secret}{after}");
+        let server = upstream(ResponseTemplate::new(200).set_body_string(&body)).await;
+        with(
+            |b| b.relay(spec("pay", &server.uri(), "")),
+            async |app: &App| {
+                let response = app.through("pay", Call::post("/").body(body.clone())).await;
+                assert!(response.text() == body);
+                assert!(server.received_requests().await.unwrap()[0].body == body.as_bytes());
+                let delivery = json!({"url": server.uri(), "body": "x"});
+                app.admin(Call::post("/_deliver").json(&delivery)).await;
+                app.settled().await;
+                let events = app.admin(Call::get("/_events")).await;
+                let shown = [(0, "request"), (0, "answer"), (1, "answer")].map(|(event, side)| {
+                    let body = events["events"][event][side]["body"].as_str().unwrap();
+                    assert!(body.len() >= 60 << 10);
+                    body.trim_start()
+                });
+                assert!(shown.iter().all(|body| !body.contains(part)), "{shown:?}");
+            },
+        )
+        .await;
+    }
 }

@@ -18,6 +18,8 @@ fn a_cut_shows_no_part_of_a_secret() {
         assert_eq!(clean_start(&bytes, before.len()), String::from_utf8_lossy(before));
         for length in 1..=secret.len() {
             assert_eq!(clean_start(&bytes, before.len() + length), hidden);
+            let recorded = clean_first_bytes(&bytes, before.len() + length);
+            assert_eq!(recorded, [before, mark(secret.as_bytes()).as_bytes()].concat());
         }
         assert_eq!(clean_start(&bytes, usize::MAX), hidden + after);
     }
@@ -25,6 +27,14 @@ fn a_cut_shows_no_part_of_a_secret() {
         [0, 1, 2, 5].map(|cut| clean_start("a🙂b".as_bytes(), cut)),
         ["", "a", "a", "a🙂"]
     );
+}
+
+#[test]
+fn binary_data_is_cut_at_the_byte() {
+    let bytes = b"ab\xff\xf0\x9fcd\xfe";
+    for cut in 0..bytes.len() + 2 {
+        assert_eq!(*clean_first_bytes(bytes, cut), bytes[..cut.min(bytes.len())]);
+    }
 }
 
 /// Checks that the secret is removed from a text, and that a second pass finds nothing more.

@@ -7,16 +7,17 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 
 use super::headers::BodyEnd;
-use super::progress::{MAX_RECORDED_BODY, UploadProgress};
+use super::progress::UploadProgress;
+use super::recorded_part::RecordedPart;
 use super::silence::SilenceTimer;
 use crate::attempt::Pipeline;
-use crate::ledger::{Ledger, secrets};
+use crate::ledger::Ledger;
 
 /// An error that ended a response early.
 #[derive(Debug, thiserror::Error)]
@@ -42,7 +43,7 @@ struct DownloadState {
     incoming: Incoming,
     body_end: BodyEnd,
     bytes: u64,
-    part: BytesMut,
+    part: RecordedPart,
     silence: SilenceTimer,
     ledger: Ledger,
     id: u64,
@@ -62,7 +63,7 @@ impl ResponseDownload {
                 incoming,
                 body_end,
                 bytes: 0,
-                part: BytesMut::new(),
+                part: RecordedPart::default(),
                 silence: SilenceTimer::new(idle),
                 ledger,
                 id,
@@ -97,8 +98,7 @@ impl DownloadState {
             Poll::Ready(Some(Ok(frame))) => {
                 if let Some(data) = frame.data_ref() {
                     self.bytes += data.len() as u64;
-                    let space = MAX_RECORDED_BODY.saturating_sub(self.part.len());
-                    self.part.extend_from_slice(&data[..space.min(data.len())]);
+                    self.part.push(data);
                 }
                 self.silence.broken();
                 Poll::Ready(Some(Ok(frame)))
@@ -144,7 +144,7 @@ impl DownloadState {
             ..
         } = self;
         upload_progress.response_ended.cancel();
-        let body = ledger.keep_answer(secrets::clean_bytes(&part).into_owned().into());
+        let body = ledger.keep_answer(part.without_secrets());
         ledger.update(id, |entry| {
             if let Some(answer) = &mut entry.answer {
                 answer.content = body;

@@ -1,7 +1,8 @@
 //! The HTTP relay: one request is one attempt, accepted when the head of the upstream's response arrives.
 //!
 //! In reading order: `respond` (one request, from its head), `forward` (the handler: forwards, then counts), `upload` and `download` (the
-//! streamed bodies), `progress` (how much of the request's body has arrived), `silence` (the timeout for a silent upstream), `headers` (which headers are passed on), `client` and `connection` (the
+//! streamed bodies), `progress` (how much of the request's body has arrived), `recorded_part` (what the journal keeps of a body),
+//! `silence` (the timeout for a silent upstream), `headers` (which headers are passed on), `client` and `connection` (the
 //! connection to the upstream), `own_responses` (the relay's own responses).
 
 mod client;
@@ -13,6 +14,7 @@ mod forward;
 mod headers;
 mod own_responses;
 mod progress;
+mod recorded_part;
 mod respond;
 mod silence;
 mod upload;

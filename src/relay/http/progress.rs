@@ -2,19 +2,17 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::comparison::ContentComparison;
-use crate::ledger::{Correlation, Entry, Ledger, secrets};
+use super::recorded_part::RecordedPart;
+use crate::ledger::{Correlation, Entry, Ledger};
 use crate::net::http::body::IncompleteBody;
 use crate::store::AttemptHandle;
-
-/// The maximum number of body bytes in the journal.
-pub(super) const MAX_RECORDED_BODY: usize = 64 << 10;
 
 /// The part of a body that has arrived; shared by the upload and everyone who waits for its result.
 #[derive(Debug)]
@@ -43,7 +41,7 @@ pub(super) struct UploadState {
     correlations: Option<Vec<Correlation>>,
     /// Gets them, if the request was counted before.
     awaits_correlations: Option<oneshot::Sender<Vec<Correlation>>>,
-    part: BytesMut,
+    part: RecordedPart,
     pub(super) whole: bool,
     pub(super) broken: Option<IncompleteBody>,
     last: Instant,
@@ -72,7 +70,7 @@ impl UploadProgress {
                 comparison,
                 correlations: None,
                 awaits_correlations: None,
-                part: BytesMut::new(),
+                part: RecordedPart::default(),
                 whole: false,
                 broken: None,
                 last: Instant::now(),
@@ -139,8 +137,7 @@ impl UploadProgress {
         let mut state = self.lock();
         state.bytes += data.len() as u64;
         state.add_to_hashes(data);
-        let space = MAX_RECORDED_BODY.saturating_sub(state.part.len());
-        state.part.extend_from_slice(&data[..space.min(data.len())]);
+        state.part.push(data);
         state.last = Instant::now();
         state.waiting_for_client = false;
     }
@@ -171,13 +168,12 @@ impl UploadProgress {
     pub(super) fn note(&self) {
         let mut state = self.lock();
         let (bytes, whole) = (state.bytes, state.whole);
-        let recorded_part = std::mem::take(&mut state.part).freeze();
+        let recorded_part = std::mem::take(&mut state.part);
         let hash: [u8; 32] = state.hash.clone().finalize().into();
         drop(state);
-        let recorded_part = secrets::clean_bytes(&recorded_part).into_owned();
         let recorded = self
             .ledger
-            .keep_part(self.head.clone(), recorded_part.into(), bytes, hash);
+            .keep_part(self.head.clone(), recorded_part.without_secrets(), bytes, hash);
         self.ledger.update(self.id, |entry| {
             entry.request = Some(recorded);
             entry.note_relayed(|relayed, now| {
