@@ -11,7 +11,7 @@ use bytes::{Bytes, BytesMut};
 use http::{HeaderMap, StatusCode};
 use tokio::time::{Instant as Deadline, timeout_at};
 
-use super::{HttpSender, MAX_ANSWER_BYTES, OpenConnection, ResolvedTarget, SendError, WebhookDelivery};
+use super::{HttpSender, MAX_ANSWER_BYTES, OpenConnection, ResolvedTarget, SendError, SendErrorKind, WebhookDelivery};
 use crate::ledger::{Arrival, Class, Fate, Outcome, Peer, RecordedResponse, secrets};
 use crate::store::{AttemptDecision, AttemptHandle, NoRoom, Scope, Store, Tx};
 
@@ -285,10 +285,10 @@ impl DeliveryAttempt {
     }
 
     fn record(&self, status: StatusCode, response: &ReceivedResponse) -> RecordedResponse {
-        // Reading may have stopped at the limit, in the middle of a secret.
-        let max_bytes = match response.send_error {
-            Some(_) => MAX_ANSWER_BYTES - secrets::LOOKAHEAD,
-            None => MAX_ANSWER_BYTES,
+        // Reading stops at the limit, which may be in the middle of a secret.
+        let max_bytes = match response.send_error.as_ref().map(|error| error.what) {
+            Some(SendErrorKind::TooLarge) => MAX_ANSWER_BYTES - secrets::LOOKAHEAD,
+            _ => MAX_ANSWER_BYTES,
         };
         let body = Bytes::from(secrets::clean_first_bytes(&response.body, max_bytes).into_owned());
         RecordedResponse {

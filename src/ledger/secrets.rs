@@ -132,9 +132,15 @@ pub(crate) fn clean_start(bytes: &[u8], max_bytes: usize) -> String {
     if max_bytes == 0 {
         return String::new();
     }
-    let text_of = |length: usize| String::from_utf8_lossy(&bytes[..bytes.len().min(length)]);
-    let text = text_of(max_bytes.saturating_add(LOOKAHEAD));
-    clean_until(&text, text.floor_char_boundary(text_of(max_bytes).len())).into_owned()
+    let text = String::from_utf8_lossy(&bytes[..bytes.len().min(max_bytes.saturating_add(LOOKAHEAD))]);
+    // A character that the cut divides is a replacement character here, and not in `text`.
+    let start = String::from_utf8_lossy(&bytes[..bytes.len().min(max_bytes)]);
+    let divided = if text.starts_with(&*start) {
+        0
+    } else {
+        char::REPLACEMENT_CHARACTER.len_utf8()
+    };
+    clean_until(&text, start.len() - divided).into_owned()
 }
 
 /// Returns a text up to `end`, without the secrets that begin before it.

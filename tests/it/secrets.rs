@@ -205,3 +205,29 @@ async fn a_body_that_is_recorded_in_part_has_no_part_of_a_secret() {
         .await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_summary_of_a_long_email_has_no_part_of_a_secret() {
+    with(
+        |b| b,
+        async |app: &App| {
+            let mut stream = app.connect().await;
+            stream.send(&Call::get("/_events/stream?summary=true").bytes()).await;
+            stream.answer_head().await;
+            let start = format!("{} postgres://u:", "x".repeat(1_978));
+            let text = format!("{start}{URL_PASSWORD}@h/db");
+            let email = json!({"from": "a@example.com", "to": "b@example.com", "subject": "Login", "text": text});
+            app.call(Call::post("/resend/emails").json(&email)).await;
+            app.post("b@example.com", &mail_text("1@shop.test", &text)).await;
+            let events = app.admin(Call::get("/_events?summary=true")).await;
+            for event in 0..2 {
+                let summary = events["events"][event]["summary"].to_string();
+                assert!(
+                    summary.contains(&start) && !summary.contains(&URL_PASSWORD[..6]),
+                    "{summary}"
+                );
+            }
+        },
+    )
+    .await;
+}

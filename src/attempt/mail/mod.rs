@@ -114,12 +114,7 @@ impl Mail {
         // The parser belongs to another library. If it panics, the summary has no text.
         let text = std::panic::catch_unwind(|| {
             let parsed = mail_parser::MessageParser::default().parse(source)?;
-            let text = parsed.body_text(0)?;
-            Some(
-                text[..text.floor_char_boundary(SUMMARY_TEXT)]
-                    .trim()
-                    .replace("\r\n", "\n"),
-            )
+            Some(parsed.body_text(0)?.trim().replace("\r\n", "\n"))
         });
         let mut recipients: Vec<String> = self.envelope.recipients.iter().map(|one| email::address(one)).collect();
         recipients.sort_unstable();
@@ -130,7 +125,7 @@ impl Mail {
         EmailDetails {
             recipients,
             subject: secrets::clean(self.subject.as_deref().unwrap_or_default()).into_owned(),
-            text: secrets::clean(&text.ok().flatten().unwrap_or_default()).into_owned(),
+            text: secrets::clean_start(text.ok().flatten().unwrap_or_default().as_bytes(), SUMMARY_TEXT),
             content: self.fingerprint(),
         }
     }

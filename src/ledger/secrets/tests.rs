@@ -23,10 +23,14 @@ fn a_cut_shows_no_part_of_a_secret() {
         }
         assert_eq!(clean_start(&bytes, usize::MAX), hidden + after);
     }
-    assert_eq!(
-        [0, 1, 2, 5].map(|cut| clean_start("a🙂b".as_bytes(), cut)),
-        ["", "a", "a", "a🙂"]
-    );
+}
+
+#[test]
+fn a_character_that_a_cut_divides_is_left_out() {
+    let text = "ébb€a🙂b";
+    for cut in 0..text.len() + 2 {
+        assert_eq!(clean_start(text.as_bytes(), cut), text[..text.floor_char_boundary(cut)]);
+    }
 }
 
 #[test]
