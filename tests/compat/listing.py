@@ -14,10 +14,13 @@ MAPS = {"providers", "operations", "effects", "headers", "header", "json", "stat
 class Listing(contextlib.ExitStack):
     """What one section finds. `hints` are its released lines, which name what to try when the binary does not announce it."""
 
-    def __init__(self, binary, source, folder, hints):
+    def __init__(self, binary, source, folder, hints, is_check=False):
         super().__init__()
+        self.is_check = is_check
         self.binary, self.source, self.folder, self.hints = str(binary), source, Path(folder), hints
         self.lines, self.problems = set(), []
+        # Why a released line is not listed, if the section knows.
+        self.reasons = {}
         self.env = {"PATH": os.environ["PATH"], "HOME": folder, "XDG_CACHE_HOME": folder, "TMPDIR": folder, "NO_COLOR": "1"}
 
     def add(self, *words):

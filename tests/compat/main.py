@@ -1,6 +1,7 @@
 """Lists the interface of a binary and its source tree, and records it or compares it with the releases."""
 
 import importlib
+import os
 import sys
 import tempfile
 import traceback
@@ -11,11 +12,15 @@ import self_check
 from listing import Listing, missing, without_implied
 
 HERE = Path(__file__).resolve().parent
-SECTIONS = sorted(file.stem for file in (HERE / "sections").glob("*.py"))
+ALL_SECTIONS = sorted(file.stem for file in (HERE / "sections").glob("*.py"))
+SECTIONS = os.environ.get("COMPAT_SECTIONS", "").split() or ALL_SECTIONS
 
 
-def list_section(name, binary, source, hints):
-    with tempfile.TemporaryDirectory(prefix="ackdrop-compat-") as folder, Listing(binary, source, folder, hints) as listing:
+def list_section(name, binary, source, hints, is_check):
+    with (
+        tempfile.TemporaryDirectory(prefix="ackdrop-compat-") as folder,
+        Listing(binary, source, folder, hints, is_check) as listing,
+    ):
         try:
             importlib.import_module(f"sections.{name}").run(listing)
         except Exception:
@@ -23,14 +28,14 @@ def list_section(name, binary, source, hints):
         return listing
 
 
-def list_all(binary, source, hints):
+def list_all(binary, source, hints, is_check=False):
     with ThreadPoolExecutor(4) as pool:
-        return dict(zip(SECTIONS, pool.map(lambda name: list_section(name, binary, source, hints[name]), SECTIONS)))
+        return dict(zip(SECTIONS, pool.map(lambda name: list_section(name, binary, source, hints[name], is_check), SECTIONS)))
 
 
 def read_releases():
     """Returns the lines of all releases, by section."""
-    released = {name: set() for name in SECTIONS}
+    released = {name: set() for name in ALL_SECTIONS}
     for file in HERE.glob("released/*/*.txt"):
         released[file.stem].update(file.read_text().splitlines())
     return released
@@ -39,9 +44,9 @@ def read_releases():
 def compare(binary, source, released):
     """Yields each case with its failures."""
     planted = {name: lines | self_check.NEVER_RELEASED.get(name, set()) for name, lines in released.items()}
-    listings = list_all(binary, source, planted)
+    listings = list_all(binary, source, planted, is_check=True)
     for name, listing in listings.items():
-        gone = [f"gone: {line}" for line in missing(released[name], listing.lines)]
+        gone = [f"gone: {line} {listing.reasons.get(line, '')}" for line in missing(released[name], listing.lines)]
         yield f"{name}: {len(released[name])} released lines", listing.problems + gone if released[name] else ["no release"]
     yield from self_check.cases(binary, source, planted, listings)
 
@@ -76,10 +81,10 @@ def main(binary, command="check", *arguments):
         print(*list_or_exit(binary, source, released).values(), sep="", end="")
     elif version:
         folder = HERE / "released" / version
-        if folder.exists():
+        if any((folder / f"{name}.txt").exists() for name in SECTIONS):
             sys.exit(f"{version} is already recorded")
         texts = list_or_exit(binary, source, released)
-        folder.mkdir()
+        folder.mkdir(exist_ok=True)
         for name, text in texts.items():
             (folder / f"{name}.txt").write_text(text)
     else:

@@ -17,6 +17,10 @@ NEVER_RELEASED = {
     },
     "admin": {"json GET /_stats 200 .total.gone: integer", "json GET /_stats 200 .total.accepted: string"},
     "mocks": {"route stripe POST /v1/gone gone.create"},
+    "names": {
+        "POST /v1/charges charge => stripe refunds.create accepted charge=1",
+        "POST /v1/charges charge => stripe charges.create accepted refund=1",
+    },
 }
 
 
@@ -33,8 +37,8 @@ def with_hidden_flag(binary, source):
 
 
 def cases(binary, source, planted, listings):
-    for name, lines in NEVER_RELEASED.items():
-        reported = missing(planted[name], listings[name].lines)
-        for line in sorted(lines):
+    for name, listing in listings.items():
+        reported = missing(planted[name], listing.lines)
+        for line in sorted(NEVER_RELEASED.get(name, [])):
             yield f"self-check: the removal of `{line}` is reported", [] if line in reported else ["it is not"]
     yield "self-check: a flag that works but is hidden is no removal", with_hidden_flag(binary, source)
