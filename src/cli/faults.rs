@@ -11,7 +11,7 @@ use super::table::{aligned, printable};
 use super::target::SuiteTarget;
 use super::{CommandError, CommandOutcome, Console};
 use crate::client::SuiteClient;
-use crate::faults::read_rules;
+use crate::faults::{json_without_comment, quote_if_needed, read_rules, short_without_comment};
 use crate::input;
 
 /// The arguments of `ackdrop faults`; without a subcommand it lists the rules.
@@ -85,13 +85,14 @@ fn from_file(name: &str, console: &mut Console<'_>) -> Result<Vec<Value>, Comman
     let (text, name) = (console.read(name)?, input::name(Path::new(name)));
     let rules = match input::lines(&text).next() {
         Some((first, line)) if line.starts_with(['{', '[']) => {
-            let json = text
-                .lines()
-                .map(|line| if line.trim_start().starts_with('#') { "" } else { line });
-            let json = json.collect::<Vec<_>>().join("\n");
+            let json = text.lines().map(json_without_comment).collect::<Vec<_>>().join("\n");
             read_rules(&json).map_err(|why| format!("{name}, from line {first}: {why}"))
         }
         Some(_) => input::lines(&text)
+            .map(|(number, line)| match line.starts_with(['{', '[']) {
+                true => (number, json_without_comment(line)),
+                false => (number, short_without_comment(line)),
+            })
             .map(|(number, line)| read_rules(line).map_err(|why| format!("{name}, line {number}: {why}")))
             .collect::<Result<Vec<_>, _>>()
             .map(|rules| rules.concat()),
@@ -215,7 +216,10 @@ fn short(rule: &Value) -> String {
         name.as_str() != "mode" && !KEPT_BY_THE_SUITE.contains(&name.as_str()) && !value.is_null()
     });
     let mut parts = vec![written.get("mode").map(printable).unwrap_or_default()];
-    parts.extend(fields.map(|(name, value)| format!("{name}={}", printable(value))));
+    parts.extend(fields.map(|(name, value)| match value {
+        Value::String(text) => format!("{name}={}", printable(&quote_if_needed(text).into())),
+        other => format!("{name}={}", printable(other)),
+    }));
     parts.join("; ")
 }
 
@@ -276,6 +280,20 @@ mod tests {
                 r#"POST /_faults - {"mode":"pass"}"#,
             ]
         );
+    }
+
+    #[tokio::test]
+    async fn a_file_has_comments_and_the_list_quotes_what_needs_it() {
+        let stub = Stub::answering(201, json!({"id": "f1", "mode": "refuse", "subject": "a; b # c"})).await;
+        for file in [
+            "refuse; subject=\"a; b # c\"  # the first\npass; subject=Order #18 # the second",
+            "[{\"mode\": \"refuse\", \"subject\": \"a; b # c\"}, # the first\n{\"mode\": \"pass\", \"subject\": \"Order #18\"}]",
+        ] {
+            let (_, text) = stub.run_with(&["faults", "add", "-"], file).await;
+            assert!(text.ends_with("refuse; subject=\"a; b # c\"\n"), "{text}");
+        }
+        let sent = r#"POST /_faults - [{"mode":"refuse","subject":"a; b # c"},{"mode":"pass","subject":"Order #18"}]"#;
+        assert_eq!(stub.seen(), [sent, sent]);
     }
 
     #[tokio::test]

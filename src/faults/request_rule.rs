@@ -13,6 +13,7 @@ use super::occurrence::Occurrence;
 use super::parse;
 use super::problem::RuleProblem;
 use super::rule::RuleSpec;
+use super::syntax::{self, SyntaxError};
 use super::word::words;
 
 /// The maximum number of counters. Beyond it, the oldest are removed.
@@ -77,21 +78,19 @@ pub fn parse_recipient(address: &str) -> Option<Result<RequestRule, RuleProblem>
 }
 
 fn in_header(text: &str, place: RequestRulePlace) -> Result<RequestRule, RuleProblem> {
-    let mut parts = text.split(';').map(str::trim);
+    let parts = syntax::split(text).map_err(|error| match error {
+        SyntaxError::NoValue(part) => wrong("header", part, "is not of the form field=value").allowing(FIELDS),
+        SyntaxError::UnclosedQuote(part) => wrong("header", part, "has no closing quote"),
+    })?;
     let mut given = Map::new();
-    let mode = parts.next().unwrap_or_default();
-    given.insert("mode".to_owned(), mode.into());
-    for part in parts.filter(|part| !part.is_empty()) {
-        let Some((field, value)) = part.split_once('=') else {
-            return Err(wrong("header", part, "is not of the form field=value").allowing(FIELDS));
-        };
-        let (field, value) = (field.trim().to_ascii_lowercase(), value.trim());
+    given.insert("mode".to_owned(), parts.mode.into());
+    for part in &parts.fields {
+        let (field, value) = (part.name.to_ascii_lowercase(), part.value.as_str());
         if !FIELDS.contains(&field.as_str()) {
             return Err(wrong(&field, value, "is no field of a rule in a header").allowing(FIELDS));
         }
-        let value = to_json_value(&field, value);
-        if given.insert(field.clone(), value).is_some() {
-            return Err(wrong(&field, part, "is given twice"));
+        if given.insert(field.clone(), to_json_value(&field, value)).is_some() {
+            return Err(wrong(&field, &format!("{}={value}", part.name), "is given twice"));
         }
     }
     read(&given, place)
@@ -259,6 +258,13 @@ mod tests {
         assert_eq!((counters.counts.len(), counters.order.len()), (2, 2));
         assert!(!counters.advance(&rule, &facts(3)));
         assert!(counters.advance(&rule, &facts(1)));
+    }
+
+    #[test]
+    fn a_header_may_quote_its_values() {
+        let rule = parse_header(r#"refuse; code="a; b"; on='1,3'"#).unwrap();
+        let expected = serde_json::json!({"mode": "refuse", "code": "a; b", "on": [1, 3]});
+        assert_eq!(Value::Object(rule.spec.given), expected);
     }
 
     #[test]

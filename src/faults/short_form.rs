@@ -2,8 +2,12 @@
 
 use serde_json::{Map, Value};
 
+use super::syntax::{self, Field, SyntaxError};
+
 /// Fields whose values may be numbers. All other values stay strings, even if they look like numbers.
 const NUMBERS: [&str; 7] = ["after", "barrier", "bytes", "status", "on", "copies", "behind"];
+/// Fields whose values are JSON even in quotes.
+const STRUCTURED: [&str; 4] = ["on", "header", "headers", "json"];
 
 /// Reads a rule or a list of rules, as JSON or in the short form. [`parse_value`](super::parse_value) checks their content.
 ///
@@ -23,32 +27,35 @@ pub fn read_rules(text: &str) -> Result<Vec<Value>, String> {
 }
 
 fn short(text: &str) -> Result<Value, String> {
-    let mut parts = text.split(';').map(str::trim);
-    let mode = parts.next().unwrap_or_default();
+    let parts = syntax::split(text).map_err(|error| match error {
+        SyntaxError::NoValue(part) => format!("`{part}` in `{text}` is not FIELD=VALUE"),
+        SyntaxError::UnclosedQuote(part) => {
+            format!("`{part}` in `{text}` has no closing quote; inside quotes, write a quote as \\\"")
+        }
+    })?;
+    let mode = parts.mode;
     if mode.is_empty() || mode.contains('=') {
         return Err(format!(
             "`{text}` names no mode; write JSON, or MODE; FIELD=VALUE; …, as drop-after-commit; how=reset; on=1"
         ));
     }
     let mut rule = Map::from_iter([("mode".to_owned(), Value::from(mode))]);
-    for part in parts.filter(|part| !part.is_empty()) {
-        let (name, value) = part
-            .split_once('=')
-            .ok_or_else(|| format!("`{part}` in `{text}` is not FIELD=VALUE"))?;
-        let (name, value) = (name.trim(), value.trim());
-        if rule.insert(name.to_owned(), to_json_value(name, value)).is_some() {
+    for field in &parts.fields {
+        let name = field.name;
+        if rule.insert(name.to_owned(), to_json_value(field)).is_some() {
             return Err(format!("`{name}` is given twice in `{text}`"));
         }
     }
     Ok(Value::Object(rule))
 }
 
-fn to_json_value(name: &str, value: &str) -> Value {
+fn to_json_value(field: &Field<'_>) -> Value {
+    let (name, value) = (field.name, field.value.as_str());
     let json = || serde_json::from_str(value).ok();
     let converted = match value.starts_with(['{', '[']) {
-        true => json(),
+        true if !field.is_quoted || STRUCTURED.contains(&name) => json(),
         false if NUMBERS.contains(&name) => json().filter(Value::is_number),
-        false => None,
+        _ => None,
     };
     converted.unwrap_or_else(|| Value::from(value))
 }
@@ -93,12 +100,23 @@ mod tests {
     }
 
     #[test]
+    fn a_quoted_value_has_the_type_of_its_field() {
+        assert_eq!(
+            read(r#"refuse; subject="[17]"; status="402"; on='[1, 3]'; header='{"x": "a;b"}'; key="17""#).unwrap(),
+            [
+                json!({"mode": "refuse", "subject": "[17]", "status": 402, "on": [1, 3], "header": {"x": "a;b"}, "key": "17"})
+            ]
+        );
+    }
+
+    #[test]
     fn a_wrong_rule_says_what_is_wrong() {
         for (text, expected) in [
             ("", "names no mode"),
             ("how=reset", "names no mode"),
             ("pass; on", "is not FIELD=VALUE"),
             ("pass; on=1; on=2", "given twice"),
+            ("pass; subject=\"a; on=1", "has no closing quote"),
             ("{", "is no JSON"),
         ] {
             let error = read(text).unwrap_err();
