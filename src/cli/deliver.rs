@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::table::{aligned, printable};
 use super::target::SuiteTarget;
-use super::{CommandError, CommandOutcome, Console};
+use super::{CommandError, CommandOutcome, Console, json_body};
 use crate::input;
 
 /// The longest time that the suite takes to deliver, and a little more.
@@ -126,7 +126,11 @@ impl Deliver {
 
 fn read_body(text: &str, console: &mut Console<'_>) -> Result<Value, CommandError> {
     let read = match text.strip_prefix('@').or((text == input::STDIN).then_some(text)) {
-        Some(name) => input::read(name.as_ref(), console.input, LARGEST_BODY_MIB)?,
+        Some(name) => {
+            let body = input::read(name.as_ref(), console.input, LARGEST_BODY_MIB)?;
+            json_body::warn_if_invalid(name, &body, console);
+            body
+        }
         None => text.to_owned(),
     };
     Ok(read.into())

@@ -13,6 +13,7 @@ mod events;
 mod faults;
 mod flags;
 mod holds;
+mod json_body;
 mod objects;
 mod output;
 mod ready;

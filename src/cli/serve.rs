@@ -4,7 +4,7 @@ use serde_json::Value;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::{CommandError, CommandOutcome, Console};
-use crate::config::Config;
+use crate::config::{Config, LogFormat};
 use crate::suite::StripeWebhook;
 
 /// Runs the suite, prints the addresses it listens on, and stops it at SIGINT or SIGTERM.
@@ -16,6 +16,13 @@ pub async fn run(config: Config, console: &mut Console<'_>) -> Result<CommandOut
     // This comes before the addresses are printed, because a program that reads them may send a signal at once.
     let mut signals = Signals::new()?;
     warn_if_open(&config);
+    for warning in &config.warnings {
+        match config.log {
+            // Every line on standard error must then be JSON.
+            LogFormat::Json => tracing::warn!("{warning}"),
+            LogFormat::Text | LogFormat::Off => console.say(&format!("ackdrop: {warning}")),
+        }
+    }
     let suite = config
         .builder()
         .start()

@@ -8,6 +8,7 @@ mod build;
 mod machine;
 mod problem;
 mod raw_values;
+mod repeated_keys;
 mod seed;
 mod settings;
 mod source;
@@ -57,6 +58,8 @@ pub struct Config {
     pub faults: Vec<RawValue>,
     /// The objects that every scope starts with.
     pub seed: Option<SeedFile>,
+    /// What the user should know about the files that were read.
+    pub(crate) warnings: Vec<String>,
     /// The folder that keeps the certificate authority; without one it is kept in memory.
     pub ca: Option<PathBuf>,
     /// The configuration file.
@@ -201,6 +204,7 @@ impl Config {
             upstream_ca: None,
             faults: Vec::new(),
             seed: None,
+            warnings: Vec::new(),
             ca: None,
             config: None,
             log: LogFormat::Text,

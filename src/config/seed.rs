@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 
+use super::repeated_keys;
 use crate::input;
 
 /// The largest size of a seed file, in MiB.
@@ -19,19 +20,24 @@ pub struct SeedFile {
 }
 
 impl SeedFile {
-    pub(crate) fn read(name: &str) -> Result<Self, String> {
+    /// Reads a seed, and returns it with the warnings for the user.
+    pub(crate) fn read(name: &str) -> Result<(Self, Vec<String>), String> {
         let path = PathBuf::from(name);
         let text = input::read_file(&path, LARGEST_MIB).map_err(|error| error.to_string())?;
         let is_named = |form: &str| {
             path.extension()
                 .is_some_and(|extension| extension.eq_ignore_ascii_case(form))
         };
-        let objects = if is_named("json") || (!is_named("toml") && text.trim_start().starts_with('{')) {
-            serde_json::from_str(&text).map_err(|error| error.to_string())
+        let parsed = if is_named("json") || (!is_named("toml") && text.trim_start().starts_with('{')) {
+            repeated_keys::parse_merging(&text).map_err(|error| error.to_string())
         } else {
-            toml::from_str(&text).map_err(|error| error.to_string().replace('\n', " "))
+            // TOML forbids repeated keys, and its parser names them.
+            let objects = toml::from_str(&text).map_err(|error| error.to_string().replace('\n', " "));
+            objects.map(|objects| (objects, Vec::new()))
         };
-        let objects = objects.map_err(|error| format!("{}: {error}", input::name(&path)))?;
-        Ok(Self { path, objects })
+        let in_file = |message: String| format!("{}: {message}", input::name(&path));
+        let (objects, warnings) = parsed.map_err(in_file)?;
+        let warnings = warnings.into_iter().map(in_file).collect();
+        Ok((Self { path, objects }, warnings))
     }
 }

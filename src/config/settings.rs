@@ -255,9 +255,16 @@ impl SettingKind {
             Self::Path(field) => one(values, problems, field(config), |text| {
                 not_empty(text).map(|text| Some(PathBuf::from(text)))
             }),
-            Self::Seed(field) => one(values, problems, field(config), |text| {
-                SeedFile::read(not_empty(text)?).map(Some)
-            }),
+            Self::Seed(field) => {
+                let mut read = None;
+                one(values, problems, &mut read, |text| {
+                    SeedFile::read(not_empty(text)?).map(Some)
+                });
+                if let Some((seed, warnings)) = read {
+                    *field(config) = Some(seed);
+                    config.warnings.extend(warnings);
+                }
+            }
             Self::Secret(field) => one(values, problems, field(config), |text| {
                 not_empty(text).map(|text| Some(HiddenText::new(text.to_owned())))
             }),

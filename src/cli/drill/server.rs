@@ -34,7 +34,11 @@ pub(super) struct ProcessSetup {
 
 impl UsedServer {
     /// Finds the server: the one that the user names, else the one on the usual port, else one of its own.
-    pub(super) async fn find(drill: &Drill, target: Target<'_>, console: &Console<'_>) -> Result<Self, CommandError> {
+    pub(super) async fn find(
+        drill: &Drill,
+        target: Target<'_>,
+        console: &mut Console<'_>,
+    ) -> Result<Self, CommandError> {
         let client = drill.target.client(console.env)?;
         let is_named = drill.target.url.is_some() || console.env.contains_key("ACKDROP_URL");
         let is_there = async || {
@@ -77,7 +81,10 @@ impl UsedServer {
             .fold(builder, |builder, file| builder.provider_file(file));
         let mut seeded = Value::Null;
         if let Some(name) = &drill.seed {
-            let seed = SeedFile::read(name).map_err(|why| CommandError::Usage(format!("--seed: {why}")))?;
+            let (seed, warnings) = SeedFile::read(name).map_err(|why| CommandError::Usage(format!("--seed: {why}")))?;
+            for warning in warnings {
+                console.say(&format!("ackdrop: {warning}"));
+            }
             seeded = seed.objects.clone();
             builder = builder.seed(name, seed.objects);
         }

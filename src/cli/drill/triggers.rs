@@ -5,7 +5,7 @@ use http::Method;
 use super::arguments::{Drill, Target};
 use super::server::{ProcessSetup, UsedServer};
 use super::worker;
-use crate::cli::{CommandError, Console};
+use crate::cli::{CommandError, Console, json_body};
 use crate::deliver::{AllowedHosts, DeliveryTarget, HttpSender};
 use crate::drill::Trigger;
 use crate::ledger::secrets;
@@ -86,6 +86,10 @@ impl Drill {
 /// Returns the body that an argument gives or names.
 pub(super) fn body(argument: Option<&str>, console: &mut Console<'_>) -> Result<String, CommandError> {
     let data = argument.unwrap_or_default();
-    data.strip_prefix('@')
-        .map_or_else(|| Ok(data.to_owned()), |name| console.read(name))
+    let Some(name) = data.strip_prefix('@') else {
+        return Ok(data.to_owned());
+    };
+    let event = console.read(name)?;
+    json_body::warn_if_invalid_event(name, &event, console);
+    Ok(event)
 }

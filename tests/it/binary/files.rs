@@ -92,3 +92,26 @@ fn rules_and_expectations_come_from_files_standard_input_and_the_api_in_every_en
     let (code, _, err) = served.ask(&["deliver", "http://127.0.0.1:9/", "--body", &format!("@{name}")]);
     assert!(code == 2 && err.contains("larger than 1 MiB"), "{err}");
 }
+
+#[test]
+fn a_repeated_key_in_a_seed_and_a_json_body_that_is_none_get_a_warning() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("file.json");
+    let name = file.to_str().unwrap();
+    let seed = r#"{"stripe": {"customers": {"cus_1": {}}}, "stripe": {"customers": {"cus_2": {}}}}"#;
+    std::fs::write(&file, seed).unwrap();
+    let mut served = Served::start(&["--seed", name, "--log", "off"], &[]);
+    for id in ["cus_1", "cus_2"] {
+        assert!(get(&served, &format!("/v1/customers/{id}")).starts_with("HTTP/1.1 200"));
+    }
+    let warning = format!("ackdrop: {name}: `stripe` is repeated in line 1; the objects are merged");
+    assert_eq!(served.log_line(), warning);
+
+    std::fs::write(&file, "{\n  // from the shop\n}").unwrap();
+    let receiver = format!("{}/hooks/in", served.url("http"));
+    let (code, _, err) = served.ask(&["deliver", &receiver, "--body", &format!("@{name}")]);
+    assert!(
+        code == 0 && err.contains("file.json, line 2, column 3: this is no JSON"),
+        "{err}"
+    );
+}

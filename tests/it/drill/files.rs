@@ -279,3 +279,20 @@ fn a_repair_rejects_wrong_arguments_before_it_starts() {
         assert!(said.contains(why), "{arguments:?}: {said}");
     }
 }
+
+#[test]
+fn an_event_that_is_no_json_and_a_repeated_key_in_a_seed_get_a_warning() {
+    let drill = |event: &str, seed: &str| {
+        let files = [("flow.json", WORKFLOW), ("event.json", event), ("seed.json", seed)];
+        let arguments = [&["flow.json", "-d", "@event.json", "--seed", "seed.json"][..], &NO_N8N].concat();
+        said(&arguments, &files.map(|(name, text)| (name, text.as_bytes())), b"")
+    };
+    let text = drill(r#"{"n": {run}, m: 1}"#, r#"{"stripe": {}, "stripe": {}}"#);
+    assert!(
+        text.contains("event.json, line 1, column 14: this is no JSON"),
+        "{text}"
+    );
+    assert!(text.contains("seed.json: `stripe` is repeated in line 1"), "{text}");
+    let text = drill(r#"{"n": {run}}"#, r#"{"stripe": {}}"#);
+    assert!(text.contains(ALL_READ) && !text.contains(".json"), "{text}");
+}
