@@ -29,6 +29,8 @@ pub struct DescribedCall {
     pub(super) look_up: Option<LookUp>,
     /// The first required field that is missing.
     pub(super) missing: Option<String>,
+    /// The limit that an expression exceeded while the request was read. The other fields may then be wrong.
+    pub(super) exceeded_limit: Option<String>,
     /// The number of things that the request makes.
     pub(super) makes: usize,
     /// What the request says about each thing, or about the first ones if they are too many.
@@ -73,6 +75,7 @@ impl DescribedProvider {
             route: index,
             look_up: look_up.filter(|_| request.operation.kind == OperationKind::Write),
             missing: None,
+            exceeded_limit: None,
             makes,
             items,
             is_batch,

@@ -5,7 +5,8 @@ use std::sync::{Arc, OnceLock};
 use minijinja::Value;
 use serde::Deserialize;
 
-use super::template::{IS_CHECKING, check_names, explain, is_unknown, shared};
+use super::sandbox::{self, Program};
+use super::template::{IS_CHECKING, check_names, explain, is_unknown};
 use crate::fingerprint::FieldPath;
 
 /// A valid expression.
@@ -14,7 +15,7 @@ use crate::fingerprint::FieldPath;
 pub(super) struct Expression {
     source: String,
     /// Compiled when it is first needed, as templates are.
-    compiled: OnceLock<Option<Arc<minijinja::Expression<'static, 'static>>>>,
+    compiled: OnceLock<Option<Arc<Program>>>,
 }
 
 impl TryFrom<String> for Expression {
@@ -24,12 +25,12 @@ impl TryFrom<String> for Expression {
     fn try_from(source: String) -> Result<Self, String> {
         if IS_CHECKING.get() {
             let wrong = |error: &minijinja::Error| format!("`{source}` is no expression: {}", explain(error));
-            let compiled = shared().compile_expression(&source);
-            let compiled = compiled.map_err(|error| wrong(&error))?;
-            match compiled.eval(Value::UNDEFINED) {
-                Err(error) if is_unknown(&error) => return Err(wrong(&error)),
+            let program = Program::expression(&source).map_err(|error| wrong(&error))?;
+            match sandbox::as_one_request(|| program.evaluate(&Value::UNDEFINED)) {
+                (_, Some(exceeded)) => return Err(exceeded),
+                (Err(error), _) if is_unknown(&error) => return Err(wrong(&error)),
                 // Other errors can be due to the request, which is empty here.
-                _ => check_names(compiled.undeclared_variables(false))?,
+                _ => check_names(program.variables(false))?,
             }
         }
         Ok(Self {
@@ -47,7 +48,7 @@ impl Expression {
 
     /// Returns the value; none if the expression cannot be used for these values.
     pub(super) fn try_value(&self, values: &Value) -> Option<Value> {
-        self.compiled()?.eval(values).ok()
+        self.compiled()?.evaluate(values).ok()
     }
 
     /// Returns whether the expression is true for these values.
@@ -57,18 +58,13 @@ impl Expression {
 
     /// Lists the fields of the body that the expression reads, wherever in it they are.
     pub(super) fn body_fields(&self) -> Vec<String> {
-        let names = self.compiled().map(|compiled| compiled.undeclared_variables(true));
+        let names = self.compiled().map(|compiled| compiled.variables(true));
         let in_body = |name: String| Some(name.strip_prefix("body.").or(name.strip_prefix("params."))?.to_owned());
         names.into_iter().flatten().filter_map(in_body).collect()
     }
 
-    fn compiled(&self) -> Option<&minijinja::Expression<'static, 'static>> {
-        let compile = || {
-            shared()
-                .compile_expression_owned(self.source.clone())
-                .ok()
-                .map(Arc::new)
-        };
+    fn compiled(&self) -> Option<&Program> {
+        let compile = || Program::expression(&self.source).ok().map(Arc::new);
         self.compiled.get_or_init(compile).as_deref()
     }
 

@@ -1,12 +1,12 @@
 //! The functions and filters that templates and expressions have beside Jinja's own.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use minijinja::value::ValueKind;
 use minijinja::{Environment, Error, ErrorKind, Value};
 use sha2::Digest as _;
 
-use super::value::{elements, members, number, seconds, text, time_at, time_in, words};
+use super::value::{elements, members, number, seconds, text, time_at, time_in};
 use super::{formats, mail, query};
 use crate::ledger::rfc3339;
 
@@ -50,7 +50,7 @@ pub(super) fn merge(base: &Value, top: &Value) -> Value {
 }
 
 fn select(object: &Value, names: &Value, is_wanted: bool) -> Value {
-    let names: Vec<_> = elements(names).iter().map(text).collect();
+    let names: HashSet<_> = elements(names).iter().map(text).collect();
     let kept = members(object)
         .into_iter()
         .filter(|(name, _)| names.contains(name) == is_wanted);
@@ -83,8 +83,17 @@ fn texts(value: &Value) -> String {
 }
 
 fn has_words(whole: &Value, wanted: &Value) -> bool {
-    let wanted = words(&text(wanted));
-    !wanted.is_empty() && words(&text(whole)).windows(wanted.len()).any(|part| part == wanted)
+    let wanted = spaced_words(wanted);
+    !wanted.trim().is_empty() && spaced_words(whole).contains(&wanted)
+}
+
+/// Returns the words of a value in lower case, with one space around each. Searching these takes linear time.
+fn spaced_words(value: &Value) -> String {
+    let text = text(value);
+    let words = text
+        .split(|c: char| !c.is_alphanumeric())
+        .filter(|word| !word.is_empty());
+    words.fold(" ".to_owned(), |all, word| all + &word.to_lowercase() + " ")
 }
 
 fn is_uuid(value: &Value) -> bool {

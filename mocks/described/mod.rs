@@ -3,7 +3,8 @@
 //! `file` reads a description, with `shorthand`, `route`, `key`, `mail`, `answer`, `template`, `expression` and `word` for its parts. `routing` and `call`
 //! apply it to a request, and `handle` does what the route says. `collection` stores and searches items, with the languages in `query`;
 //! `made` keeps the simpler things of `find` and `list`. `duplicates` says what repeats. A host that nobody described (`stand_in`) has the
-//! simplest description: every request but the `known_reads` is answered with `{}`, and every write is counted.
+//! simplest description: every request but the `known_reads` is answered with `{}`, and every write is counted. `sandbox` runs all
+//! templates and expressions, within limits.
 
 mod answer;
 mod body;
@@ -26,6 +27,7 @@ mod memory;
 mod query;
 mod route;
 mod routing;
+mod sandbox;
 mod shorthand;
 mod stand_in;
 mod template;
@@ -93,17 +95,8 @@ impl DescribedProvider {
     fn key_settings(&self, call: &DescribedCall) -> Option<&KeySettings> {
         Some(self.description.key_of(self.route_of(call))?.0)
     }
-}
 
-impl Provider for DescribedProvider {
-    type Request = HttpRequest;
-    type Call = DescribedCall;
-
-    fn info(&self) -> &'static ProviderInfo {
-        self.description.info
-    }
-
-    fn identify(&self, request: &HttpRequest) -> Identification<DescribedCall> {
+    fn identify_call(&self, request: &HttpRequest) -> Identification<DescribedCall> {
         let body = body::read(request);
         let (call, emails) = self.read(request, &body);
         if request.operation.kind == OperationKind::Read {
@@ -131,13 +124,32 @@ impl Provider for DescribedProvider {
             ..Identification::plain(call)
         }
     }
+}
+
+impl Provider for DescribedProvider {
+    type Request = HttpRequest;
+    type Call = DescribedCall;
+
+    fn info(&self) -> &'static ProviderInfo {
+        self.description.info
+    }
+
+    fn identify(&self, request: &HttpRequest) -> Identification<DescribedCall> {
+        let (mut identification, exceeded) = sandbox::as_one_request(|| self.identify_call(request));
+        identification.call.exceeded_limit = exceeded;
+        identification
+    }
 
     fn describe(&self, request: &HttpRequest, call: &DescribedCall) -> RequestDetails {
-        self.details(request, call)
+        sandbox::as_one_request(|| self.details(request, call)).0
     }
 
     fn handle(&self, tx: &mut Tx<'_>, request: &HttpRequest, call: &DescribedCall) -> Reply {
-        self.answer(tx, request, call).unwrap_or_else(|why| {
+        if let Some(why) = &call.exceeded_limit {
+            return answer::failure(why);
+        }
+        let (reply, exceeded) = sandbox::as_one_request(|| self.answer(tx, request, call));
+        exceeded.map_or(reply, Err).unwrap_or_else(|why| {
             // What has no answer has no effect either.
             tx.discard();
             answer::failure(&why)
@@ -187,6 +199,7 @@ impl HttpProvider for DescribedProvider {
     }
 
     fn memory_for_results(&self, request: &HttpRequest) -> u64 {
-        self.memory_for_emails(request).unwrap_or(0)
+        let (bytes, _) = sandbox::as_one_request(|| self.memory_for_emails(request));
+        bytes.unwrap_or(0)
     }
 }

@@ -12,6 +12,8 @@ use super::file::Mistake;
 const MAX_DEPTH: usize = 8;
 /// The most bytes of a template with all that it includes.
 const MAX_TEMPLATE: usize = 1 << 20;
+/// The most `include` tags that one template expands. Empty templates would never reach the limit of bytes.
+const MAX_INCLUDES: usize = 10_000;
 
 pub(super) fn expand(file: &mut DeTable<'_>) -> Result<(), Mistake> {
     if let Some(templates) = file.remove("templates") {
@@ -52,7 +54,7 @@ fn include_in(value: &mut Spanned<DeValue<'_>>, templates: &BTreeMap<String, Str
     let at = value.span().start;
     match value.get_mut() {
         DeValue::String(text) if text.contains("include") => {
-            *text = included(text, templates, 0).map_err(|why| (at, why))?.into()
+            *text = included(text, templates, 0, &mut 0).map_err(|why| (at, why))?.into()
         }
         DeValue::Array(all) => all.iter_mut().try_for_each(|value| include_in(value, templates))?,
         DeValue::Table(all) => all.iter_mut().try_for_each(|(_, value)| include_in(value, templates))?,
@@ -62,7 +64,12 @@ fn include_in(value: &mut Spanned<DeValue<'_>>, templates: &BTreeMap<String, Str
 }
 
 /// Replaces each `{% include "name" %}` by the text of that template. A `-` beside a `%` removes the spaces on its side, as in Jinja.
-fn included(text: &str, templates: &BTreeMap<String, String>, depth: usize) -> Result<String, String> {
+fn included(
+    text: &str,
+    templates: &BTreeMap<String, String>,
+    depth: usize,
+    count: &mut usize,
+) -> Result<String, String> {
     let (mut whole, mut rest) = (String::new(), text);
     while let Some((before, (tag, after))) = rest
         .split_once("{%")
@@ -84,12 +91,16 @@ fn included(text: &str, templates: &BTreeMap<String, String>, depth: usize) -> R
                 "the template `{name}` includes itself, or more than {MAX_DEPTH} levels or 1 MiB of others"
             ));
         }
+        *count += 1;
+        if *count > MAX_INCLUDES {
+            return Err(format!("a template includes others more than {MAX_INCLUDES} times"));
+        }
         whole.push_str(if tag.starts_with('-') {
             before.trim_end()
         } else {
             before
         });
-        whole.push_str(&included(template, templates, depth + 1)?);
+        whole.push_str(&included(template, templates, depth + 1, count)?);
         rest = if tag.ends_with('-') { after.trim_start() } else { after };
     }
     Ok(whole + rest)

@@ -2,17 +2,12 @@
 
 use std::cell::Cell;
 use std::collections::HashSet;
-use std::sync::{LazyLock, OnceLock};
+use std::sync::{Arc, OnceLock};
 
-use minijinja::{AutoEscape, Environment, ErrorKind, UndefinedBehavior, Value};
+use minijinja::{AutoEscape, ErrorKind, Value};
 use serde::Deserialize;
 
-use super::functions;
-
-/// The names of the forms of a template. They differ in how an inserted text is written.
-const JSON: &str = "json";
-const MARKUP: &str = "markup";
-const TEXT: &str = "text";
+use super::sandbox::{self, Program};
 
 /// What templates and expressions know, beside functions.
 #[rustfmt::skip]
@@ -41,7 +36,7 @@ pub(super) fn unchecked<R>(read: impl FnOnce() -> R) -> R {
 pub(super) struct Template {
     source: String,
     /// Compiled when it is first rendered, because most are never used and each takes 8 KB.
-    compiled: OnceLock<Box<Environment<'static>>>,
+    compiled: OnceLock<Result<Arc<Program>, String>>,
 }
 
 impl TryFrom<String> for Template {
@@ -50,12 +45,12 @@ impl TryFrom<String> for Template {
     /// Compiles a template, and renders it once, so that an unknown function is found now.
     fn try_from(source: String) -> Result<Self, String> {
         if IS_CHECKING.get() {
-            let template = shared().template_from_named_str(JSON, &source);
-            let template = template.map_err(|error| explain(&error))?;
-            match template.render(Value::UNDEFINED) {
-                Err(error) if is_unknown(&error) => return Err(explain(&error)),
+            let program = Program::template(&source).map_err(|error| explain(&error))?;
+            match sandbox::as_one_request(|| program.render(AutoEscape::Json, &Value::UNDEFINED)) {
+                (_, Some(exceeded)) => return Err(exceeded),
+                (Err(error), _) if is_unknown(&error) => return Err(explain(&error)),
                 // Other errors can be due to the request, which is empty here.
-                _ => check_names(template.undeclared_variables(false))?,
+                _ => check_names(program.variables(false))?,
             }
         }
         Ok(Self {
@@ -72,12 +67,12 @@ impl Template {
     ///
     /// Fails if the template cannot be used for this request.
     pub(super) fn body(&self, media_type: &str, values: &Value) -> Result<String, String> {
-        let form = match media_type {
-            kind if kind.contains("json") => JSON,
-            kind if kind.contains("xml") || kind.contains("html") => MARKUP,
-            _ => TEXT,
+        let escape = match media_type {
+            kind if kind.contains("json") => AutoEscape::Json,
+            kind if kind.contains("xml") || kind.contains("html") => AutoEscape::Html,
+            _ => AutoEscape::None,
         };
-        self.render(form, values).map_err(|error| explain(&error))
+        self.program()?.render(escape, values).map_err(|error| explain(&error))
     }
 
     /// Renders a JSON object.
@@ -86,8 +81,9 @@ impl Template {
     ///
     /// Fails if the template cannot be used for this request, or gives anything else.
     pub(super) fn object(&self, values: &Value) -> Result<Value, String> {
+        let text = self.program()?.render_for_parsing(values);
         // The text is freed before the values are copied once more.
-        let parsed = serde_json::from_str(&self.body("json", values)?);
+        let parsed = serde_json::from_str(&text.map_err(|error| explain(&error))?);
         match parsed {
             Ok(object @ serde_json::Value::Object(_)) => Ok(Value::from_serialize(object)),
             Ok(serde_json::Value::Null) => Ok(Value::UNDEFINED),
@@ -102,42 +98,22 @@ impl Template {
     ///
     /// Fails if the template cannot be used for this request.
     pub(super) fn text(&self, values: &Value) -> Result<String, String> {
-        self.render(TEXT, values).map_err(|error| explain(&error))
+        self.body("text/plain", values)
     }
 
-    fn render(&self, form: &str, values: &Value) -> Result<String, minijinja::Error> {
-        let compiled = self.compiled.get_or_init(|| {
-            let (mut environment, source) = (shared().clone(), self.source.clone());
-            environment.set_loader(move |_| Ok(Some(source.clone())));
-            Box::new(environment)
-        });
-        compiled.get_template(form)?.render(values)
+    fn program(&self) -> Result<&Program, String> {
+        let compile = || {
+            Program::template(&self.source)
+                .map(Arc::new)
+                .map_err(|error| explain(&error))
+        };
+        self.compiled.get_or_init(compile).as_deref().map_err(String::clone)
     }
-}
-
-/// Returns an environment that holds no templates.
-pub(super) fn shared() -> &'static Environment<'static> {
-    static SHARED: LazyLock<Environment<'static>> = LazyLock::new(environment);
-    &SHARED
-}
-
-/// Creates the environment of templates and expressions, with the functions that they can call.
-fn environment() -> Environment<'static> {
-    let mut environment = Environment::new();
-    environment.set_auto_escape_callback(|name| match name {
-        JSON => AutoEscape::Json,
-        MARKUP => AutoEscape::Html,
-        _ => AutoEscape::None,
-    });
-    // An absent field of a request is `null`, and so is every field of it.
-    environment.set_undefined_behavior(UndefinedBehavior::Chainable);
-    functions::add_to(&mut environment);
-    environment
 }
 
 /// Checks that a template or an expression uses only names that exist.
 pub(super) fn check_names(used: HashSet<String>) -> Result<(), String> {
-    let is_known = |name: &str| NAMES.contains(&name) || shared().globals().any(|(function, _)| function == name);
+    let is_known = |name: &str| NAMES.contains(&name) || sandbox::is_function(name);
     match used.into_iter().filter(|name| !is_known(name)).min() {
         None => Ok(()),
         Some(name) => Err(format!("`{name}` is unknown; there are {}", NAMES.join(", "))),

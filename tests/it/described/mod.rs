@@ -2,6 +2,7 @@
 
 mod collections;
 mod files;
+mod limits;
 mod mails;
 mod requests;
 mod stand_in;
