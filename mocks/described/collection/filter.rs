@@ -45,6 +45,7 @@ pub(super) struct Selection<'r> {
     collection: Option<&'r Collection>,
     condition: Option<&'r Expression>,
     has_filters: bool,
+    with_deleted: bool,
     /// The given filters, each with the name of its parameter.
     filters: Vec<(String, Applied<'r>)>,
 }
@@ -89,6 +90,11 @@ impl<'r> Selection<'r> {
             condition,
             ..Self::default()
         }
+    }
+
+    /// Sets whether deleted items can match.
+    pub(super) fn with_deleted(self, with_deleted: bool) -> Self {
+        Self { with_deleted, ..self }
     }
 
     fn add(&mut self, tx: &mut Tx<'_>, route: &'r Route, name: String, value: Value) {
@@ -177,7 +183,7 @@ impl<'r> Selection<'r> {
         let matches = |at: &usize| {
             let stored = &items[*at].fields;
             let is_in_part = part.iter().all(|(name, value)| text(&member(stored, name)) == *value);
-            is_in_part && items.is_visible(*at) && self.matches(tx, stored, values)
+            is_in_part && (self.with_deleted || items.is_visible(*at)) && self.matches(tx, stored, values)
         };
         candidates.into_iter().filter(matches).collect()
     }

@@ -77,6 +77,9 @@ pub(super) struct Load {
     id: Option<Expression>,
     #[serde(rename = "where")]
     condition: Option<Expression>,
+    /// Whether deleted items are loaded too.
+    #[serde(default)]
+    with_deleted: bool,
 }
 
 impl Action {
@@ -166,13 +169,15 @@ impl DescribedProvider {
             let loaded = match (&load.id, &load.condition) {
                 (Some(id), _) => {
                     let ids = [text(&id.value(values)), "*".to_owned()];
-                    let found = ids
-                        .iter()
-                        .find_map(|id| items.find(tx, id).filter(|at| !items[*at].is_deleted));
+                    let found = ids.iter().find_map(|id| {
+                        items
+                            .find(tx, id)
+                            .filter(|at| load.with_deleted || !items[*at].is_deleted)
+                    });
                     found.map(|at| items[at].fields.clone()).unwrap_or_default()
                 }
                 (None, condition) => {
-                    let selection = Selection::of_condition(condition.as_ref());
+                    let selection = Selection::of_condition(condition.as_ref()).with_deleted(load.with_deleted);
                     let found = selection.all(tx, &mut items, values);
                     found.into_iter().map(|at| items[at].fields.clone()).collect()
                 }

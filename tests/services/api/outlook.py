@@ -159,11 +159,82 @@ def test_marking_as_read_twice_changes_one_thing(mock):
     mock.expect({"email_update": 2}, duplicates=0)
 
 
-def test_a_moved_email_is_in_its_new_folder(mock):
+def move(id, folder="archive"):
+    return POST(f"/v1.0/me/messages/{id}/move", {"destinationId": folder})
+
+
+def test_a_moved_email_has_a_new_id_and_the_old_one_is_gone(mock):
     seed_question(mock)
-    mock.post("/v1.0/me/messages/m1/move", {"destinationId": "AAMkDone"}, status=201)
-    same(mock.get("/v1.0/me/mailFolders/AAMkDone/messages")["value.*.id"], ["m1"])
+    moved = mock.call(move("m1", "AAMkDone"), 201)["id"]
+    assert moved != "m1"
+    same(mock.get("/v1.0/me/mailFolders/AAMkDone/messages")["value.*.id"], [moved])
     same(mock.get("/v1.0/me/mailFolders/inbox/messages")["value"], [])
+    old = "/v1.0/me/messages/m1"
+    for action in ("move", "reply", "replyAll", "forward", "createReply", "createReplyAll", "createForward", "attachments"):
+        same(mock.post(f"{old}/{action}", {"destinationId": "archive"}, status=404)["error.code"], "ErrorItemNotFound")
+    mock.get(old, status=404)
+    mock.patch(old, {"isRead": True}, status=404)
+    mock.delete(old, status=404)
+    mock.expect({"email_update": 1}, duplicates=0)
+    again = mock.call(move(moved), 201)["id"]
+    mock.call(move(moved), 404)
+    mock.post(f"/v1.0/me/messages/{again}/reply", {"comment": "Done"}, status=202)
+    same((sent(mock), mock.unmodelled()), ([("RE: Order 17", ["ann@example.com"])], []))
+    mock.delete(f"/v1.0/me/messages/{again}")
+    mock.post(f"/v1.0/me/messages/{again}/reply", {"comment": "Late"}, status=404)
+
+
+def test_an_email_that_nobody_seeded_is_moved_once(mock):
+    mock.lose(move("outside"))
+    mock.call(move("outside"), 404)
+    mock.expect({"email_update": 1}, duplicates=0)
+
+
+def test_a_moved_draft_is_sent_by_its_new_id(mock):
+    draft = mock.post("/v1.0/me/messages", message("b@example.com"))["id"]
+    moved = mock.call(move(draft))["id"]
+    mock.post(f"/v1.0/me/messages/{draft}/send", status=404)
+    mock.post(f"/v1.0/me/messages/{moved}/send", status=202)
+    mock.expect({"draft": 1, "email_update": 1, "email": 1})
+
+
+def test_an_immutable_id_outlasts_a_move(mock):
+    seed_question(mock)
+    mock.headers["prefer"] = 'IdType="ImmutableId"'
+    same([mock.call(move("m1"), 201)["id"] for _ in range(2)], ["m1", "m1"])
+    mock.expect({"email_update": 1})
+
+
+def test_queries_that_graph_rejects_are_rejected(mock):
+    mock.call(send("b@example.com", subject="toRecipients/any, endswith"))
+    since, newest = "receivedDateTime ge 1900-01-01T00:00:00Z", "receivedDateTime desc"
+    lists = ("toRecipients", "ccRecipients", "BccRecipients", "replyTo")
+    for code, query in [
+        *(("ErrorInvalidUrlQueryFilter", {"$filter": f"not({name}/any(r:r/emailAddress/address eq 'b'))"}) for name in lists),
+        ("ErrorInvalidUrlQueryFilter", {"$filter": "endswith(subject,'17')"}),
+        ("InefficientFilter", {"$filter": "subject eq 'receivedDateTime'", "$orderby": newest}),
+        ("InefficientFilter", {"$filter": f"subject eq 'a' and {since}", "$orderBy": newest}),
+        ("InefficientFilter", {"$filter": f"{since} and subject eq 'a'", "$orderby": f"subject,{newest}"}),
+        ("SearchWithFilter", {"$search": '"a"', "$filter": "isRead eq true"}),
+        ("SearchWithOrderBy", {"$search": '"a"', "$orderby": newest}),
+        ("SearchWithSkip", {"$search": '"a"', "$skip": 1}),
+    ]:
+        for path in (SENT, "/v1.0/users/me@example.com/messages"):
+            same(mock.get(path, query=query, status=400)["error.code"], code)
+    for query in [
+        {"$filter": "subject ne 'Ann''s replyTo' and subject eq 'toRecipients/any, endswith'"},
+        {"$filter": f"({since}) and {since} and isRead eq true", "$orderby": newest},
+        {"$filter": f"{since} and startswith(subject,'to')", "$orderby": "ReceivedDateTime desc, subject"},
+        {"$orderby": newest},
+    ]:
+        same(len(mock.get(SENT, query=query)["value"]), 1)
+
+
+def test_a_search_is_paged_by_its_link(mock):
+    for subject in ("Order 1", "other", "Order 2"):
+        mock.call(send("b@example.com", subject=subject))
+    first = mock.get(SENT, query={"$search": '"order"', "$top": 1})
+    same(first["value.*.subject"] + mock.get(first["@odata.nextLink"])["value.*.subject"], ["Order 2", "Order 1"])
     same(mock.unmodelled(), [])
 
 

@@ -39,10 +39,26 @@ def test_a_deletion_stays_in_its_namespace(mock):
     mock.call(upsert("b", "c", file="g"))
     mock.call(upsert("a", namespace="other", file="f"))
     mock.post(f"{HOST}/vectors/delete", {"ids": []}, status=400)
-    for selector, left in [({"filter": {"file": "f"}}, 3), ({"deleteAll": True}, 1), ({"deleteAll": True}, 1)]:
+    for selector, left in [({"filter": {"file": "f"}}, 3), ({"deleteAll": True}, 1)]:
         mock.post(f"{HOST}/vectors/delete", selector)
         same(mock.get(f"{HOST}/describe_index_stats")["totalVectorCount"], left)
     same(mock.unmodelled(), [])
+
+
+def test_deleting_from_an_unknown_namespace_is_not_found(mock):
+    delete = f"{HOST}/vectors/delete"
+    mock.call(upsert("a", namespace="other"))
+    mock.call(upsert("a", namespace="docs", host=HOST.replace("my-", "your-")))
+    for selector in ({"deleteAll": True}, {"ids": ["a"]}, {"filter": {"file": "f"}}):
+        for namespace in ({}, {"namespace": "docs"}):
+            response = mock.post(delete, selector | namespace, status=404)
+            same(response.json, {"code": 5, "message": "Namespace not found", "details": []})
+    for status in (200, 404):
+        mock.post(delete, {"deleteAll": True, "namespace": "other"}, status=status)
+    mock.call(upsert("a"))
+    for _ in range(2):
+        mock.post(delete, {"ids": ["a"]}, status=200)
+    mock.expect({"record": 3, "record_delete": 2})
 
 
 def test_a_query_puts_an_equal_vector_first(mock):

@@ -57,6 +57,42 @@ def test_a_filter_deletes_only_its_points(mock):
     same((mock.get(f"{DOCS}/exists")["result.exists"], mock.unmodelled()), (True, []))
 
 
+def test_changing_an_unknown_point_is_not_found_by_a_client_that_waits(mock):
+    mock.call(upsert(1, file="a"))
+    mock.call(upsert(5, path="/collections/other/points"))
+    for method, path, body in [
+        (POST, "payload", {"points": [5], "payload": {"b": 1}}),
+        (PUT, "payload", {"points": [5], "payload": {"b": 1}}),
+        (POST, "payload/delete", {"points": [5], "keys": ["file"]}),
+        (POST, "payload/clear", {"points": [5]}),
+        (PUT, "vectors", {"points": [{"id": 5, "vector": [0, 1]}]}),
+    ]:
+        same(mock.call(method(f"{POINTS}/{path}?wait=true", body), 404)["status.error"], "Not found: No point with id 5 found")
+        same(mock.call(method(f"{POINTS}/{path}", body))["result.status"], "acknowledged")
+    mock.post(f"{POINTS}/payload?wait=true", {"points": [1, 5], "payload": {"file": "a"}}, status=404)
+    mock.post(f"{POINTS}/payload?wait=true", {"filter": {"must_not": [FILE_A]}, "payload": {"b": 1}}, status=200)
+    mock.post(f"{POINTS}/delete?wait=true", {"points": [5]}, status=200)
+    mock.expect({"record": 2})
+    same(mock.unmodelled(), [])
+
+
+def test_payloads_and_vectors_are_changed_once(mock):
+    mock.call(upsert(1, 2, file="a"))
+    for method, path, body, payload, vector in [
+        (PUT, "payload", {"points": [1], "payload": {"b": 1, "c": 2}}, {"b": 1, "c": 2}, [1, 0]),
+        (POST, "payload/delete", {"points": [1], "keys": ["b"]}, {"c": 2}, [1, 0]),
+        (PUT, "vectors", {"points": [{"id": 1, "vector": [0, 1]}]}, {"c": 2}, [0, 1]),
+        (POST, "payload/clear", {"points": [1]}, {}, [0, 1]),
+    ]:
+        for _ in range(2):
+            mock.call(method(f"{POINTS}/{path}?wait=true", body), 200)
+        same(mock.get(f"{POINTS}/1")["result"], {"id": 1, "payload": payload, "vector": vector})
+    same(mock.post(f"{POINTS}/scroll", {"filter": {"must": [FILE_A]}})["result.points.*.id"], [2])
+    mock.expect({"record": 2, "record_update": 4}, duplicates=0)
+    same(mock.unmodelled(), [])
+    mock.marked(POST(f"{POINTS}/payload/delete", {"points": [1], "keys": ["a.b"]}))
+
+
 def test_a_search_puts_an_equal_vector_first(mock):
     mock.call(upsert(1, content="one"))
     mock.call(upsert(2, vector=[0, 1], content="two", other=1))

@@ -1,5 +1,6 @@
 import base64
 import hashlib
+import string
 from xml.etree import ElementTree
 
 from harness import same
@@ -146,6 +147,27 @@ def test_a_bad_send_is_rejected_in_its_protocol(mock):
     mock.call(fifo("k", group=""), 400)
     same(texts(mock.get("/1/q?Action=SendMessage", status=400), "Error/Code"), ["MissingParameter"])
     mock.expect({}, refused=3)
+
+
+def test_an_id_has_only_letters_digits_and_punctuation(mock):
+    for bad in ("order 17", "grüße", "a\tb", "a\x7f", "k" * 129):
+        for queue, fields in [("q.fifo", entry(bad)), ("q.fifo", entry("k", group=bad)), ("q", entry(None, group=bad))]:
+            same(mock.call(action("SendMessage", queue, **fields), 400)["__type"], "com.amazonaws.sqs#InvalidParameterValue")
+            mock.call(action("SendMessageBatch", queue, Entries=[{"Id": "e"} | fields]), 400)
+            response = mock.post(f"/1/{queue}", form={"Action": "SendMessage"} | fields, status=400)
+            same(texts(response, "Error/Code"), ["InvalidParameterValue"])
+    mock.seed("queues/content.fifo", {"ContentBasedDeduplication": True})
+    mock.call(action("SendMessage", "content.fifo", MessageDeduplicationId="", **entry(None)), 400)
+    mock.expect({})
+    longest = (string.punctuation + string.ascii_letters).ljust(128, "7")
+    mock.call(fifo(longest, group=longest))
+    mock.expect({"message": 1})
+
+
+def test_a_standard_queue_takes_a_group_but_no_deduplication_id(mock):
+    same(mock.call(fifo("k", "q"), 400)["__type"], "com.amazonaws.sqs#InvalidParameterValue")
+    mock.call(fifo(None, "q"))
+    mock.expect({"message": 1})
 
 
 def test_look_ups_of_queues_are_reads(mock):
