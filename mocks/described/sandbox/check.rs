@@ -139,9 +139,11 @@ fn map(state: &State<'_, '_>, list: &Value, name: &Value, rest: &[Value]) -> Res
         let why = format!("filter {name} is unknown");
         return Err(Error::new(ErrorKind::UnknownFilter, why));
     }
+    // MiniJinja's `map` passes on no keyword arguments.
+    let rest: Vec<Value> = rest.iter().filter(|argument| !argument.is_kwargs()).cloned().collect();
     let (mut results, mut bytes) = (Vec::new(), 0);
     for element in list.try_iter()? {
-        let mut result = filter(state, name, &[&[element], rest].concat())?;
+        let mut result = filter(state, name, &[&[element], rest.as_slice()].concat())?;
         if !SELECTING_FILTERS.contains(&name) {
             result = size::measured(result)?;
         }

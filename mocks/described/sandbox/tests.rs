@@ -43,7 +43,7 @@ fn the_checks_change_no_result() {
         "{% set ns = namespace(sum=0) %}{% for x in body.list %}{% set ns.sum = ns.sum + x %}{% endfor %}{{ ns.sum }} {{ ns }}",
         "{% set a, b = body.list[1:] %}{% set c %}{{ a }}!{% endset %}{% filter upper %}x{{ c }}{{ b }}{% endfilter %}",
         "{{ body.text | replace(*['a', 'bb']) }} {{ range(1, *[4]) | list }} {{ dict(a=1, **{'b': body.n}) }}",
-        "{{ body.rows | map(attribute='v') | map('string') | join('-') }} {{ body.rows | map('tojson', indent=1) | first }}",
+        "{{ body.rows | map(attribute='v') | map('string') | join('-') }} {{ body.rows | map('tojson', 1) | first }}",
         "{{ (body.rows | groupby('k') | first).grouper }} {{ body.list | batch(2, 0) }} {{ body.list | zip('ab') | list }}",
         "{{ {'b': body.n, 'a': [body.n]} | items | reverse | list }} {{ [body.n] == [3] }} {{ {'a': body.n} in [{'a': 3}] }} {{ [body.n] ~ '' }}",
         "{{ '%05d of 20300101120000' | format(body.n) }} {{ body.text | indent(2) }} {{ body.text | split | last }}",
