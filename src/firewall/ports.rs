@@ -4,7 +4,9 @@ use std::fmt;
 use std::str::FromStr;
 
 /// HTTP, SMTP, IMAP and POP3 with and without TLS, and the ports that email providers offer where 25 and 587 are closed.
-const WEB_AND_MAIL: [u16; 12] = [25, 80, 110, 143, 443, 465, 587, 993, 995, 2465, 2525, 2587];
+const WEB_AND_MAIL: [u16; 15] = [
+    25, 26, 80, 110, 143, 443, 465, 587, 588, 993, 995, 2465, 2525, 2587, 8465,
+];
 
 /// A value of `--allow-port`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -181,6 +181,23 @@ async fn other_ports_and_allowed_ones_stay_open() {
     }
 }
 
+#[tokio::test]
+async fn the_alternative_mail_ports_are_blocked() {
+    if real_service(8).await.is_none() {
+        return;
+    }
+    // Of 26, 588 and 8465, only this one can be bound without root.
+    let real = TcpListener::bind("127.0.7.8:8465").unwrap();
+    real.set_nonblocking(true).unwrap();
+    let script = format!("env -i curl -sS -m 0.2 smtp://127.0.7.8:8465/; {KEYED}");
+    let found = report(&["1:no-answer"], &[], &script).await;
+    let direct = &found["direct_connections"];
+    assert_eq!(direct["blocked"][0]["port"], 8465, "{found:#}");
+    assert!(real.accept().is_err(), "the real service was reached");
+    let ports = direct["blocked_ports"].as_array().unwrap();
+    assert!(ports.contains(&json!(26)) && ports.contains(&json!(588)), "{direct}");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn env_blocks_on_request() {
     let Some((real, call)) = real_service(4).await else {
