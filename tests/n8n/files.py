@@ -46,7 +46,7 @@ class Drills:
     """Runs drills that find n8n where an earlier drill would have installed it."""
 
     def __init__(self, binary, installed, folder):
-        self.binary, self.folder = binary, pathlib.Path(folder)
+        self.binary, self.installed, self.folder = binary, pathlib.Path(installed), pathlib.Path(folder)
         kept = self.folder / 'ackdrop'
         kept.mkdir()
         (kept / 'n8n-2.41.1').symlink_to(installed)
@@ -153,6 +153,30 @@ class Drills:
             self.refused(LAB_1.with_name('4-mail.json'), 'A direct connection to 127.0.7.9:2587 was blocked', '-d', ORDER, '--credentials', own, '--no-mending')
             expect('connections to the real service', select.select([real], [], [], 0)[0], [])
 
+    def broken(self):
+        """is not drilled in a kept n8n that lacks SQLite"""
+        cache = self.folder / 'broken'
+        programs = cache / 'ackdrop/n8n-2.41.1/node_modules/.bin'
+        programs.mkdir(parents=True)
+        (programs / 'n8n').touch()
+        (programs / 'node').symlink_to(self.installed / 'node_modules/node/bin/node')
+        # Without npm, the drill ends where it would install n8n again.
+        env = {**self.env, 'XDG_CACHE_HOME': str(cache), 'PATH': str(cache)}
+        done = subprocess.run(self.command(LAB_1), env=env, capture_output=True, text=True, timeout=600)
+        if 'is broken: its Node cannot load SQLite' not in done.stderr or 'nor `npm`' not in done.stderr:
+            raise AssertionError(done.stderr)
+
+    def empty_cache(self):
+        """is drilled in an n8n that npm installs into an empty cache"""
+        # npm keeps the settings of this machine, such as its registry.
+        env = {**os.environ, 'XDG_CACHE_HOME': str(self.folder / 'empty')}
+        version = subprocess.run(['npm', '--version'], env=env, capture_output=True, text=True).stdout
+        expect('the version of npm', version.strip(), env['NPM_VERSION'])
+        command = self.command(HERE / 'files/sheet.json', '--only', '1:no-answer')
+        for installs in (True, False):
+            done = subprocess.run(command, env=env, capture_output=True, text=True, timeout=2400)
+            expect(f'exit code and whether it installs, with {done.stderr}', (done.returncode, 'Installing n8n' in done.stderr), (1, installs))
+
     def refused(self, file, why, *more):
         done = subprocess.run(self.command(file, *more), env=self.env, capture_output=True, text=True, timeout=600)
         expect('exit code', done.returncode, 2)
@@ -199,7 +223,7 @@ def main():
         drills = Drills(*sys.argv[1:3], folder)
         more = (drills.lab_1, drills.sheet, drills.agent, drills.guarded, drills.database, drills.blocked) if os.environ.get('SUITE_FULL') else ()
         named = [getattr(drills, name) for name in sys.argv[3:]]
-        for case in named or (drills.template, drills.endless, *more, drills.killed):
+        for case in named or (drills.template, drills.endless, drills.broken, *more, drills.killed):
             passes(f'a workflow file {case.__name__}: {case.__doc__}', case)
     sys.exit(bool(FAILED))
 

@@ -17,19 +17,30 @@ fi
 postgres=$(servers)
 
 lock=$root/tests/n8n
-# No script of a package is run but those of two: one puts Node's program there, the other builds n8n's own database.
+# npm reports success even if it has skipped the scripts that bring Node and SQLite.
+is_sound() { "$1/node_modules/node/bin/node" -e "require('$1/node_modules/sqlite3')"; }
+# No script of a package is run but those of two: one puts Node's program there, the other builds n8n's own database. npm 12 runs
+# them only because package.json names them in allowScripts.
 # npm's roll-back can lose a race where an earlier install was killed half-way: one retry.
+# npm 10 and early versions of 11 reject the lock file without --legacy-peer-deps; src/n8n/install.rs says why.
 fill_n8n() {
     cp "$lock"/package*.json "$1/"
-    local try
+    local try flags=(--prefix "$1" --omit=dev --ignore-scripts --no-audit --no-fund)
+    if [[ $(npm ci "${flags[@]}" --dry-run 2>&1) == *'code EUSAGE'* ]]; then flags+=(--legacy-peer-deps); fi
     for try in 1 2; do
-        npm ci --prefix "$1" --omit=dev --ignore-scripts --no-audit --no-fund && npm rebuild --prefix "$1" node sqlite3 && return
+        npm ci "${flags[@]}" && npm rebuild --prefix "$1" node sqlite3 && is_sound "$1" && return
         rm -rf "$1/node_modules"
     done
     return 1
 }
 begun=$SECONDS
-installed=$(filled n8n fill_n8n "$lock"/package*.json) || { echo 'n8n could not be installed'; exit 1; }
+install_n8n() { installed=$(filled n8n fill_n8n "$lock"/package*.json) || { echo 'n8n could not be installed'; exit 1; }; }
+install_n8n
+if ! is_sound "$installed" 2>/dev/null; then
+    echo "the n8n in $installed is broken, and is installed again"
+    rm "$installed/complete"
+    install_n8n
+fi
 node=$installed/node_modules/node/bin/node
 n8n=$installed/node_modules/n8n/bin/n8n
 echo "n8n $("$node" -p "require('$(dirname "$n8n")/../package.json').version") on Node $("$node" --version), there after $((SECONDS - begun)) s"
