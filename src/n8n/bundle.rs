@@ -9,10 +9,12 @@ use super::change::{Change, ChangeKind};
 use super::claims::{is_added_by_fix, is_claim_node, is_claims_sweeper};
 use super::event::item;
 use super::flow::{Flow, list, name, short_kind, text};
+use super::insight::quoted;
 use super::mending::Pins;
 use super::node_type::NodeTypes;
 use super::plan::{Case, Library, Origin, Place};
 use super::seeds::{Samples, Subject};
+use super::server_credentials::ServerCredentials;
 use super::store::Guards;
 
 /// One workflow of a bundle, cut to the nodes that can run.
@@ -57,12 +59,13 @@ pub(super) struct Bundle {
     pub(super) entries: Vec<Entry>,
     pub(super) origin: Origin,
     pub(super) types: Arc<NodeTypes>,
+    pub(super) credentials: ServerCredentials,
     /// The node that lists the work and the one that should mark it, if the next tick does the same work again without any fault.
     pub(super) idle_mark: Option<(String, String)>,
 }
 
 impl Bundle {
-    /// Fails if the user's headers have no place.
+    /// Fails if the user's headers have no place, or if it is unclear which credential a node gets.
     pub(super) fn new(library: &Library, case: &Case) -> Result<Self, String> {
         let started: Vec<Place> = [(case.workflow, case.trigger.clone())]
             .into_iter()
@@ -79,10 +82,12 @@ impl Bundle {
             entries: Vec::new(),
             origin: library.origin(trigger),
             types: Arc::clone(&library.types),
+            credentials: ServerCredentials::default(),
             idle_mark: None,
         };
         bundle.pass_on_readings();
         let source = &library.given[case.workflow].source;
+        bundle.choose_credentials(library, &source.credentials)?;
         for (at, (workflow, node)) in started.into_iter().enumerate() {
             let given = if at == 0 {
                 source.event.as_ref().filter(|_| case.takes_event)
@@ -110,6 +115,27 @@ impl Bundle {
         }
         bundle.seed_lists();
         Ok(bundle)
+    }
+
+    /// Chooses the user's credentials for the nodes that reach a real server. A trigger does not, because the copy replaces it.
+    fn choose_credentials(&mut self, library: &Library, given: &[Value]) -> Result<(), String> {
+        for (at, Member { flow, .. }) in self.members.iter().enumerate() {
+            let runs = |node: &&Value| node["disabled"] != true && !self.types.is_trigger(node);
+            for node in flow.nodes.iter().filter(runs) {
+                let located = |problem: String| match at {
+                    0 => format!("{} {problem}", quoted(name(node))),
+                    _ => format!(
+                        "{} of the workflow {} {problem}",
+                        quoted(name(node)),
+                        quoted(&flow.name)
+                    ),
+                };
+                for kind in library.servers_of(node) {
+                    self.credentials.add(given, at, node, &kind).map_err(located)?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Lets each node that calls a sub-workflow ask for what that one reads.

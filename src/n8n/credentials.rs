@@ -6,43 +6,39 @@ use http::Method;
 use serde_json::{Map, Value, json};
 
 use super::N8nError;
-use super::flow::Flow;
-use super::node_type::NodeTypes;
+use super::bundle::Bundle;
+use super::flow::name;
 use super::process::N8n;
 
 /// The mail server and the other services of the suite, by the names of its variables.
 type Variables = BTreeMap<String, String>;
 
-/// Gives each node the credentials that it needs: the owner's for a server, and dummies for all else.
-pub(super) async fn assign(n8n: &N8n, flow: &mut Flow, types: &NodeTypes, own: &[Value]) -> Result<(), N8nError> {
+/// Gives each node of a bundle the credentials that it needs: the one that was chosen for its server, and dummies for all else.
+pub(super) async fn assign(n8n: &N8n, bundle: &mut Bundle) -> Result<(), N8nError> {
     let all = &n8n.catalog.credentials;
     let mut made = n8n.credentials.lock().await;
-    for node in &mut flow.nodes {
-        let mut used = Map::new();
-        for kind in types
-            .credentials(node)
-            .into_iter()
-            .filter(|kind| !description(all, kind).is_null())
-        {
-            let named = &node["credentials"][&kind];
-            let given = own
-                .iter()
-                .filter(|own| own["type"] == *kind && needs_server(all, &kind));
-            let rank = |own: &&Value| ["id", "name"].map(|field| named[field].is_null() || own[field] != named[field]);
-            let given = given.min_by_key(rank).map(|own| own["data"].clone());
-            let key = json!([kind, given]).to_string();
-            if !made.contains_key(&key) {
-                let data = given.unwrap_or_else(|| made_up(all, &kind, &n8n.variables, &|| rsa_key(n8n)));
-                let credential = json!({"name": kind, "type": kind, "data": data});
-                let created = n8n
-                    .api
-                    .call(Method::POST, "/rest/credentials", Some(&credential))
-                    .await?;
-                made.insert(key.clone(), json!({"id": created["id"], "name": kind}));
+    for (at, member) in bundle.members.iter_mut().enumerate() {
+        for node in &mut member.flow.nodes {
+            let mut used = Map::new();
+            for kind in bundle.types.credentials(node) {
+                if description(all, &kind).is_null() {
+                    continue;
+                }
+                let given = bundle.credentials.data(at, name(node), &kind).cloned();
+                let key = json!([kind, given]).to_string();
+                if !made.contains_key(&key) {
+                    let data = given.unwrap_or_else(|| made_up(all, &kind, &n8n.variables, &|| rsa_key(n8n)));
+                    let credential = json!({"name": kind, "type": kind, "data": data});
+                    let created = n8n
+                        .api
+                        .call(Method::POST, "/rest/credentials", Some(&credential))
+                        .await?;
+                    made.insert(key.clone(), json!({"id": created["id"], "name": kind}));
+                }
+                used.insert(kind, made[&key].clone());
             }
-            used.insert(kind, made[&key].clone());
+            node["credentials"] = Value::Object(used);
         }
-        node["credentials"] = Value::Object(used);
     }
     Ok(())
 }

@@ -10,6 +10,7 @@ use super::file::{self, Unreadable};
 use super::flow::{Flow, short_kind};
 use super::insight::quoted;
 use super::repair::GivenId;
+use super::server_credentials;
 use super::source::WorkflowSource;
 use crate::input;
 use crate::terminal::printable;
@@ -81,13 +82,9 @@ impl GivenWorkflow {
         self.source.flow.nodes.iter().any(|node| short_kind(node) == "webhook")
     }
 
-    /// Returns how its nodes name a credential of this kind.
-    pub(crate) fn credential(&self, kind: &str) -> Option<&Value> {
-        self.source
-            .flow
-            .nodes
-            .iter()
-            .find_map(|node| node["credentials"].get(kind))
+    /// Returns how nodes that are added to it name a credential of this type, if one was given. Fails if it is unclear which.
+    pub(crate) fn credential_for_added_nodes(&self, kind: &str) -> Result<Option<Value>, String> {
+        server_credentials::for_added_nodes(&self.source.flow.nodes, &self.source.credentials, kind)
     }
 
     /// Lets its sample events have the fields of these ids. Fails if one reads a node that it lacks.

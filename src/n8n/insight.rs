@@ -277,6 +277,13 @@ impl Insight {
                     .to_owned()
             }
         };
-        vec![("Copy", copy.join("; ")), ("Seeded", seeded)]
+        let mut remarks: Vec<_> = self.substitutions().map(|text| ("Credential", text.clone())).collect();
+        remarks.extend([("Copy", copy.join("; ")), ("Seeded", seeded)]);
+        remarks
+    }
+
+    /// Iterates over the sentences about credentials that are used in place of those that nodes name.
+    pub(crate) fn substitutions(&self) -> impl Iterator<Item = &String> {
+        self.bundle.credentials.substitutions.iter()
     }
 }

@@ -5,7 +5,8 @@
 //! - The files: `file`, `files`, `source` and `flow`.
 //! - What a file says: `node_type`, `reading` (the fields that expressions read), `lineage` (whose they are), `fork`, `payments`, `values` and `event` (sample items),
 //!   `store` (guards), `plan` (triggers) and `sweepers`.
-//! - What runs: `bundle` (the workflows of one drill), `credentials`, `seeds`, `copy` (their JSON) and `stage` (the state before a run).
+//! - What runs: `bundle` (the workflows of one drill), `credentials` and `server_credentials` (the user's own),
+//!   `seeds`, `copy` (their JSON) and `stage` (the state before a run).
 //! - Reaching the writes: `rehearsal`, with `mending` before a run, and `obstacles`, `dead_ends` and `replacing` after one.
 //!   `parameters` has the values that they fill in. Each [`Change`] is reported.
 //! - n8n itself: `install`, `process`, `api`, `control`, `watch` (the executions of a run) and `execution`.
@@ -44,6 +45,7 @@ mod rehearsal;
 mod repair;
 mod replacing;
 mod seeds;
+mod server_credentials;
 mod source;
 mod stage;
 mod store;

@@ -105,12 +105,15 @@ impl Library {
         &self.flows[workflow].0
     }
 
-    /// Returns the type of credential that a node needs for a server without a mock.
+    /// Iterates over the types of credential that a node needs for servers without a mock.
+    pub(super) fn servers_of(&self, node: &Value) -> impl Iterator<Item = String> {
+        let kinds = self.types.credentials(node).into_iter();
+        kinds.filter(|kind| self.servers.contains(kind))
+    }
+
+    /// Returns the first of those types.
     pub(super) fn server_of(&self, node: &Value) -> Option<String> {
-        self.types
-            .credentials(node)
-            .into_iter()
-            .find(|kind| self.servers.contains(kind))
+        self.servers_of(node).next()
     }
 
     /// Returns whether a node writes to a mocked service.

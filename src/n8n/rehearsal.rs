@@ -119,9 +119,7 @@ impl Rehearsal<'_> {
         let digits = self.suite.json(Method::POST, "/_drills/runs", None).await?.1["run"].to_string();
         self.stage.clear().await?;
         // The last change may have brought a node of another kind.
-        for member in &mut self.bundle.members {
-            credentials::assign(self.n8n, &mut member.flow, &self.bundle.types, &self.source.credentials).await?;
-        }
+        credentials::assign(self.n8n, self.bundle).await?;
         let copies = match self.stage.set(self.bundle, &Variant::Observed, &digits).await {
             Ok(copies) => copies,
             Err(StageError::Rejected(member, why)) => {

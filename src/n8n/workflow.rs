@@ -126,11 +126,16 @@ impl Workflow {
                 .iter()
                 .flat_map(|change| ["\n  ".to_owned(), change.to_string()])
                 .collect();
-            failed(if tried.is_empty() {
+            let mut message = if tried.is_empty() {
                 why
             } else {
                 format!("{why}. These changes did not help:{tried}")
-            })
+            };
+            for substitution in &bundle.credentials.substitutions {
+                message += "\nCredential: ";
+                message += substitution;
+            }
+            failed(message)
         })?;
         Ok(Some(Self {
             timeout: source.timeout,

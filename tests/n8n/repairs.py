@@ -289,6 +289,20 @@ class Repairs(Verdicts):
         text = output.read_text()
         expect("ON CONFLICT and Data Tables", ("ON CONFLICT" in text, "dataTable" in text), (True, False))
 
+    def other_credential(self):
+        """the report names the credential that the drills use in place of the workflow's own, which stays in the file"""
+        flow = json.loads((CASES / "postgres-claim-without-if.json").read_text())
+        own = {"postgres": {"id": "1", "name": "Production"}}
+        for node in flow["nodes"]:
+            if node["type"].endswith(".postgres"):
+                node["credentials"] = own
+        source = self.folder / "other-credential.json"
+        source.write_text(json.dumps(flow))
+        report, output = self.repaired(source, "--store", "postgres", *QUICK)
+        expect_in("the notes", 'is used in place of "Production"', "".join(report["notes"]))
+        nodes = [node for node in json.loads(output.read_text())["nodes"] if node["type"].endswith(".postgres")]
+        expect("nodes with another credential", [node["name"] for node in nodes if node["credentials"] != own], [])
+
 
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
@@ -317,6 +331,7 @@ def main():
         "replaced_guard",
         "unreached",
         "postgres",
+        "other_credential",
     ]
     with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repairs.") as folder:
         repairs = Repairs(here, installed, folder)

@@ -134,6 +134,52 @@ class Verdicts(files.Drills):
             expect("the exit code", done.returncode, 2)
             expect_in("the reason", 'cannot see what "Refund" does', done.stdout + done.stderr)
 
+    def credentials(self):
+        """each node writes to the database that it names, also after stubbing, in a sub-workflow and in a sweeper"""
+        given = []
+        for name in ("production", "orders", "jobs"):
+            self.here.sql("postgres", f"CREATE DATABASE {name} OWNER shop")
+            self.here.sql(name, "CREATE TABLE writers (node text)", user="shop")
+            data = {"host": "127.0.0.1", "port": self.here.pg_port, "database": name, "user": "shop", "password": "shop"}
+            given.append({"id": f"{name}-id", "name": name, "type": "postgres", "data": data})
+
+        def insert(name, credential):
+            query = {"operation": "executeQuery", "query": f"INSERT INTO writers VALUES ('{name}') RETURNING node"}
+            return {**files.node(name, "postgres", 2.6, query), "credentials": {"postgres": credential}}
+
+        def started_by(trigger, step):
+            return {"nodes": [trigger, step], "connections": {trigger["name"]: {"main": [[{"node": step["name"]}]]}}}
+
+        def take_writers():
+            query = "WITH taken AS (DELETE FROM writers RETURNING node) SELECT DISTINCT node FROM taken ORDER BY node"
+            return {one["name"]: self.here.sql(one["name"], query).split() for one in given}
+
+        # This node is stubbed after the first run, so all others run again.
+        failing = files.node("Check", "code", 2, {"jsCode": "throw new Error('no signature')"})
+        call = files.node("Call", "executeWorkflow", 1, {"workflowId": "job"})
+        ship = files.node("Ship", "httpRequest", 4.2, {"method": "POST", "url": "https://ship.example.com/parcels"})
+        order = files.chain(failing, insert("Order", {"id": "orders-id", "name": "production"}), call, ship)
+        job = started_by(files.node("Task", "executeWorkflowTrigger", 1, {}), insert("Job", {"id": "other", "name": "jobs"}))
+        sweeper = started_by(files.node("Tick", "scheduleTrigger", 1.2, {}), insert("Sweep", {"id": "orders-id"}))
+        source, sweeper_file, own = (self.folder / name for name in ("databases.json", "sweeper.json", "own.json"))
+        source.write_text(json.dumps([{"name": "Shop", **order}, {"id": "job", "name": "Jobs", **job}]))
+        sweeper_file.write_text(json.dumps(sweeper))
+        flags = ["--workflow=Shop", "--sweep", sweeper_file, "--credentials", own, "--only=1:no-answer"]
+
+        def substitutions(credentials):
+            own.write_text(json.dumps(credentials))
+            return [remark["text"] for remark in self.run(source, *flags)[1]["remarks"] if remark["label"] == "Credential"]
+
+        expect("substitutions with all credentials", substitutions(given), [])
+        expect("the writers", take_writers(), {"production": [], "orders": ["Order", "Sweep"], "jobs": ["Job"]})
+        if not IS_FULL:
+            return
+        own.write_text(json.dumps(given[:2]))
+        self.refused(source, '"Job" of the workflow "Jobs" names the postgres credential "jobs"', *flags)
+        expect("the writers if a credential is missing", take_writers(), {"production": [], "orders": [], "jobs": []})
+        expect_in("the report", 'is used in place of "jobs"', "".join(substitutions(given[1:2])))
+        expect("the writers with one", take_writers(), {"production": [], "orders": ["Job", "Order", "Sweep"], "jobs": []})
+
     def swept(self, sweeper):
         self.here.sql("lab", "DELETE FROM jobs")
         flags = ["--credentials", lab.SOURCE / "credentials.json", "--sweep-data", '{"stale_after_minutes": 0}', *QUICK]
@@ -180,7 +226,7 @@ def main():
     with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-verdicts.") as folder:
         verdicts = Verdicts(here, installed, folder)
         sweepers = ("killed_sweeper", "sweeper", "resending_sweeper")
-        for name in names or ("known", "crash", "prerequisites", "script_request", *sweepers, "interrupted"):
+        for name in names or ("known", "crash", "prerequisites", "script_request", "credentials", *sweepers, "interrupted"):
             case = getattr(verdicts, name)
             files.passes(f"workflow files, {name}: {case.__doc__}", case)
     sys.exit(bool(files.FAILED))

@@ -5,8 +5,6 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::sync::Arc;
 
-use serde_json::{Value, json};
-
 use super::arguments::{Drill, Target};
 use super::file::{Inputs, usage};
 use super::fix_arguments::Fix;
@@ -192,23 +190,17 @@ impl Fix {
         if self.store == "data-table" {
             return Ok(Store::DataTable);
         }
-        let credential = given
-            .source
-            .credentials
-            .iter()
-            .find(|credential| credential["type"] == "postgres");
-        let why = "--store postgres needs a test database for the proof: give its credential with --credentials FILE";
-        let credential = credential.ok_or_else(|| CommandError::Usage(why.to_owned()))?;
-        // The test database is not the one for production, if the workflow names any.
-        let named = ["id", "name"]
-            .into_iter()
-            .filter_map(|field| Some((field, credential.get(field)?.clone())));
-        Ok(Store::Postgres(
-            given
-                .credential("postgres")
-                .cloned()
-                .unwrap_or_else(|| json!(named.collect::<Value>())),
-        ))
+        match given.credential_for_added_nodes("postgres") {
+            Ok(Some(credential)) => Ok(Store::Postgres(credential)),
+            Ok(None) => Err(CommandError::Usage(
+                "--store postgres needs a test database for the proof: give its credential with --credentials FILE"
+                    .to_owned(),
+            )),
+            Err(problem) => Err(CommandError::Usage(format!(
+                "--store postgres: {} {problem}",
+                given.shown()
+            ))),
+        }
     }
 
     fn cannot_repair(&self, error: RepairError) -> CommandError {

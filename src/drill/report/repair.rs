@@ -154,7 +154,7 @@ impl RepairReport {
         )
     }
 
-    /// Returns the notes, the writes that were not reached, and what the last drills have assumed.
+    /// Returns the notes, the writes that were not reached, the substituted credentials, and what the last drills have assumed.
     fn all_notes(&self) -> Vec<String> {
         let assumed = distinct(
             self.last()
@@ -168,9 +168,13 @@ impl RepairReport {
                 and(&writes)
             )
         });
+        let drills = self.before.drills().iter().chain(self.last().drills());
+        let insights = drills.filter_map(|(_, outcome)| outcome.insight.as_ref());
+        let substitutions = distinct(insights.flat_map(|insight| insight.substitutions().cloned()));
         unreached
             .into_iter()
             .chain(self.notes.iter().cloned())
+            .chain(substitutions.iter().map(|text| format!("Credential: {text}")))
             .chain(assumed.iter().map(|text| format!("Assumed: {text}")))
             .collect()
     }

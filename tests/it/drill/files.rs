@@ -104,6 +104,7 @@ fn a_wrong_target_is_rejected_with_the_cause() {
             "the event of a workflow file must be JSON",
         ),
         (&["a.json", "--credentials", "a.json"], "has no `type`"),
+        (&["a.json", "--n8n", "3.0.1"], "n8n 3 comes only as a Docker image"),
         (&["manual.json", "-H", "X-Shop: berlin"], "-H is for a Webhook node"),
         (
             &["a.json", "--html", "/nowhere/report.html"],
@@ -111,12 +112,33 @@ fn a_wrong_target_is_rejected_with_the_cause() {
         ),
         (
             &["a.json", "--allow-port", "web"],
-            "give `all`, or one of the blocked ports: 25, 80,",
+            "give `all`, or one of the blocked ports: 25, 26, 80,",
         ),
     ] {
         let said = said(arguments, &files, b"");
         assert!(said.contains(reason), "{reason} is not in: {said}");
     }
+}
+
+#[test]
+fn an_older_npm_gets_its_flag_and_an_installation_without_n8n_is_not_kept() {
+    // Rejects the lock file as npm 10 does, and then reports success without installing anything.
+    const NPM: &str = r#"#!/bin/sh
+case "$*" in
+ci*--legacy-peer-deps* | rebuild*) ;;
+*) printf 'npm error %s\n' 'code EUSAGE' 1 2 3 4 5 6 >&2; exit 1 ;;
+esac"#;
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("a.json"), WORKFLOW).unwrap();
+    // A shell writes the program, because one that this process has open while another test forks cannot be run.
+    let script = r#"printf '%s\n' "$1" > npm; chmod +x npm; PATH=$PWD XDG_CACHE_HOME=$PWD exec "$0" drill a.json"#;
+    let mut command = Command::new("sh");
+    command.args(["-c", script, env!("CARGO_BIN_EXE_ackdrop"), NPM]);
+    let output = command.current_dir(&folder).output().unwrap();
+    let said = String::from_utf8(output.stderr).unwrap();
+    assert_eq!(output.status.code(), Some(2), "{said}");
+    assert!(said.contains("npm reported success, but it has no program"), "{said}");
+    assert!(!folder.path().join("ackdrop/n8n-2.41.1").exists());
 }
 
 #[test]
@@ -251,10 +273,14 @@ exit 1"#;
 #[test]
 fn a_repair_rejects_wrong_arguments_before_it_starts() {
     let two = format!("[{WORKFLOW}, {}]", WORKFLOW.replace("Grüße", "Other"));
-    let files: [(&str, &[u8]); 3] = [
+    let files: [(&str, &[u8]); 4] = [
         ("a.json", WORKFLOW.as_bytes()),
         ("two.json", two.as_bytes()),
         ("cut.json", b"{"),
+        (
+            "databases.json",
+            br#"[{"name": "Shop", "type": "postgres", "data": {}}, {"name": "Test", "type": "postgres", "data": {}}]"#,
+        ),
     ];
     for (arguments, why) in [
         (&["a.json"][..], ALL_READ),
@@ -270,6 +296,10 @@ fn a_repair_rejects_wrong_arguments_before_it_starts() {
             "$execution differs when the event comes again",
         ),
         (&["a.json", "--store", "postgres"], "--credentials"),
+        (
+            &["a.json", "--store", "postgres", "--credentials", "databases.json"],
+            "a.json names no postgres credential, and --credentials has several: \"Shop\", \"Test\".",
+        ),
         (&["two.json"], "choose one with --workflow"),
         (&["cut.json"], "cut.json: no JSON"),
         (&["empty"], "one n8n workflow file"),
