@@ -10,7 +10,7 @@ use crate::mocks::scripted::{Turn, event_stream, json_reply, next_turn, tokens};
 use crate::store::Tx;
 
 pub(super) fn create(tx: &mut Tx<'_>, body: &Value) -> Result<Reply, String> {
-    let (prompt, prefill) = request::read(body)?;
+    let (mut prompt, prefill) = request::read(body)?;
     // The real service calls their tools itself, with effects that nothing here counts.
     if body["mcp_servers"].as_array().is_some_and(|all| !all.is_empty()) {
         tx.unmodelled("the parameter `mcp_servers`");
@@ -18,7 +18,7 @@ pub(super) fn create(tx: &mut Tx<'_>, body: &Value) -> Result<Reply, String> {
     if prompt.lacks_forced_tool() {
         tx.unmodelled("a forced call of a tool without `input_schema`");
     }
-    let (block, stop_reason, said) = match next_turn(tx, &prompt) {
+    let (block, stop_reason, said) = match next_turn(tx, &mut prompt, body) {
         Turn::Answer(text) => {
             let text = text.strip_prefix(&prefill).unwrap_or(&text);
             (json!({"type": "text", "text": text}), "end_turn", tokens(text))

@@ -12,7 +12,7 @@ const MAX_CANDIDATES: u64 = 8;
 
 /// Returns the response with this id.
 pub(super) fn generate(tx: &mut Tx<'_>, model: &str, id: &str, body: &Value) -> Result<Value, String> {
-    let prompt = request::read(model, body)?;
+    let mut prompt = request::read(model, body)?;
     let config = field(body, "generationConfig");
     let wanted = count(config, "candidateCount").unwrap_or(1).max(1);
     if wanted > MAX_CANDIDATES {
@@ -29,7 +29,7 @@ pub(super) fn generate(tx: &mut Tx<'_>, model: &str, id: &str, body: &Value) -> 
     if prompt.lacks_forced_tool() {
         tx.unmodelled("a forced call of a function that is not declared");
     }
-    let (said, part) = match next_turn(tx, &prompt) {
+    let (said, part) = match next_turn(tx, &mut prompt, body) {
         Turn::Answer(text) => (tokens(&text), json!({"text": text})),
         Turn::Call { name, arguments } => (
             tokens(&arguments.to_string()),

@@ -9,7 +9,7 @@ const SCHEMAS_BY_NAME: [&str; 4] = ["properties", "defs", "$defs", "definitions"
 /// The keywords whose values are a schema or a list of them.
 const SCHEMAS: [&str; 5] = ["items", "prefixItems", "anyOf", "oneOf", "allOf"];
 const COUNTS: [&str; 4] = ["minItems", "maxItems", "minLength", "maxLength"];
-const VALUES: [&str; 10] = [
+const VALUES: [&str; 11] = [
     "$ref",
     "const",
     "default",
@@ -20,6 +20,7 @@ const VALUES: [&str; 10] = [
     "maximum",
     "minimum",
     "multipleOf",
+    "pattern",
 ];
 
 /// Returns the first of these fields that holds a schema, as JSON Schema.

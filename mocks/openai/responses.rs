@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use crate::mocks::scripted::compatible::{OpenAiError, OpenAiResult, read_prompt};
-use crate::mocks::scripted::{Turn, event_stream, json_reply, next_turn, tokens};
+use crate::mocks::scripted::{History, Turn, event_stream, json_reply, next_turn, tokens};
 use crate::store::{Object, Retention, Tx, json_size};
 
 /// The most responses that are kept in a scope.
@@ -17,8 +17,7 @@ const MAX_KEPT: usize = 10_000;
 struct StoredResponse {
     id: Arc<str>,
     shown: Value,
-    /// The names of the tools that the model has called since the user's last message.
-    called: Vec<String>,
+    history: History,
 }
 
 impl Object for StoredResponse {
@@ -33,7 +32,7 @@ impl Object for StoredResponse {
     }
 
     fn extra_size(&self) -> usize {
-        json_size(&self.shown)
+        json_size(&self.shown) + self.history.size()
     }
 }
 
@@ -43,9 +42,9 @@ pub(super) fn create(tx: &mut Tx<'_>, body: &Value) -> OpenAiResult {
         .as_str()
         .filter(|_| !prompt.has_user_message)
     {
-        prompt.called.extend_from_slice(&find(tx, previous)?.called);
+        prompt.continue_from(&find(tx, previous)?.history);
     }
-    let turn = next_turn(tx, &prompt);
+    let turn = next_turn(tx, &mut prompt, body);
     let id = tx.new_id("resp_");
     tx.effect("completion", &id);
     let (item, said) = item(tx, &turn);
@@ -74,11 +73,8 @@ pub(super) fn create(tx: &mut Tx<'_>, body: &Value) -> OpenAiResult {
             "total_tokens": asked + said,
         },
     });
-    if let Turn::Call { name, .. } = turn {
-        prompt.called.push(name);
-    }
-    let called = prompt.called;
-    let response = tx.put(StoredResponse { id, shown, called });
+    let history = prompt.history;
+    let response = tx.put(StoredResponse { id, shown, history });
     tx.trim::<StoredResponse>(MAX_KEPT);
     Ok(match body["stream"] == true {
         true => event_stream(events(&response.shown)),

@@ -1,6 +1,6 @@
 use super::*;
 use crate::attempt::testing::{TestPipeline, http_request};
-use crate::mocks::scripted::example::example;
+use crate::mocks::scripted::example::{arguments, example};
 use crate::store::Scope;
 
 const AUTHORIZED: [(&str, &str); 1] = [("authorization", "Bearer sk-fake")];
@@ -43,7 +43,7 @@ fn put(openai: &TestPipeline<OpenAi>, id: &str, rule: &Value) -> Result<(), Stri
 }
 
 fn tool(name: &str) -> Value {
-    let parameters = json!({"type": "object", "properties": {"to": {"type": "string"}, "count": {"type": "integer"}}});
+    let parameters = json!({"type": "object", "properties": {"to": {"type": "string"}, "count": {"type": "integer"}}, "required": ["to", "count"]});
     json!({"type": "function", "function": {"name": name, "parameters": parameters}})
 }
 
@@ -230,7 +230,7 @@ fn equal_texts_have_equal_vectors() {
 fn an_example_cannot_repeat_a_long_text_without_end() {
     let list = |items| json!({"type": "array", "minItems": 100, "items": items});
     for item in [json!({"const": "x".repeat(10_000)}), json!({"minLength": 1_000})] {
-        assert!(example(&list(list(item))).to_string().len() < 3 << 20);
+        assert!(example(&list(list(item)), None).to_string().len() < 3 << 20);
     }
 }
 
@@ -274,11 +274,11 @@ fn an_example_is_what_its_schema_allows() {
             json!({"__structured__output__object": 1}),
         ),
     ] {
-        assert_eq!(example(&schema), expected, "{schema}");
+        assert_eq!(example(&schema, None), expected, "{schema}");
     }
     // A tree has an end.
     let tree = json!({"type": "object", "properties": {"children": {"type": "array", "items": {"$ref": "#"}}}, "required": ["children"]});
-    assert!(example(&tree).to_string().len() < 1_000);
+    assert!(example(&tree, None).to_string().len() < 1_000);
 }
 
 #[test]
@@ -310,4 +310,114 @@ fn only_an_embedding_of_mistral_has_an_id() {
             .is_string()
     };
     assert!(has_id("mistral-embed") && !has_id("text-embedding-3-small"));
+}
+
+#[test]
+fn an_id_carries_the_number_of_the_run_as_far_as_its_schema_allows() {
+    for (name, schema, expected) in [
+        ("order_id", json!({"type": "string"}), json!("314159265")),
+        ("candidateId", json!({"examples": ["c1"]}), json!("314159265")),
+        ("order_id", json!({"maxLength": 4}), json!("9265")),
+        ("order_id", json!({"minLength": 11}), json!("00314159265")),
+        (
+            "order",
+            json!({"format": "uuid"}),
+            json!("123e4567-e89b-42d3-a456-000314159265"),
+        ),
+        ("ref", json!({"pattern": r"^ORD-\d{6}$"}), json!("ORD-159265")),
+        (
+            "id",
+            json!({"pattern": "^cus_[A-Za-z0-9]+$", "maxLength": 10}),
+            json!("cus_159265"),
+        ),
+        (
+            "id",
+            json!({"pattern": r"^(ab|c)[A-Z]{2}\w+$", "minLength": 14}),
+            json!("abAA0314159265"),
+        ),
+        ("id", json!({"pattern": "(?=x)"}), json!("314159265")),
+        ("id", json!({"pattern": "((a{400}){400}){400}"}), json!("314159265")),
+        ("id", json!({"enum": ["a", "b"]}), json!("a")),
+        ("order_number", json!({"type": "integer"}), json!(314_159_265)),
+        (
+            "id",
+            json!({"type": "integer", "minimum": 1000, "maximum": 1999}),
+            json!(1265),
+        ),
+        ("id", json!({"type": "integer", "multipleOf": 2}), json!(628_318_530)),
+        ("paid", json!({"type": "integer"}), json!(1)),
+    ] {
+        let object = json!({"properties": {name: schema}, "required": [name]});
+        for make in [example, arguments] {
+            assert_eq!(make(&object, Some("314159265"))[name], expected, "{object}");
+        }
+    }
+    let order = json!({"properties": {"order": {"type": "string"}}, "required": ["order"]});
+    assert_eq!(arguments(&order, Some("314159265"))["order"], "text-314159265");
+    assert_eq!(example(&order, Some("314159265"))["order"], "text");
+}
+
+#[test]
+fn a_tool_gets_only_its_required_arguments_and_a_structured_answer_all() {
+    let called = |name: &str, parameters: &Value, choice: &Value| {
+        let tools = json!([{"type": "function", "function": {"name": name, "parameters": parameters}}]);
+        let more = json!({"tools": tools, "tool_choice": choice});
+        let message = chat(&openai(), &json!([{"role": "user", "content": "go"}]), &more);
+        message["tool_calls"][0]["function"]["arguments"].clone()
+    };
+    let (auto, forced) = (json!("auto"), json!({"type": "function", "function": {"name": "send"}}));
+    let text = json!({"type": "string"});
+    let optional = json!({"properties": {"a": text, "b": {"properties": {"c": text}}}, "required": ["b"]});
+    assert_eq!(called("send", &optional, &auto), r#"{"b":{}}"#);
+    let strict = json!({"properties": {"a": text, "b": {"anyOf": [text, {"type": "null"}]}}, "required": ["a", "b"]});
+    assert_eq!(called("send", &strict, &auto), r#"{"a":"text","b":null}"#);
+    assert_eq!(
+        called("send", &json!({"properties": {"input": text}}), &auto),
+        r#"{"input":"text"}"#
+    );
+    let whole = r#"{"a":"text","b":{"c":"text"}}"#;
+    assert_eq!(called("send", &optional, &forced), whole);
+    assert_eq!(called("format_final_json_response", &optional, &auto), whole);
+}
+
+#[test]
+fn a_rule_chooses_the_tools_and_their_order() {
+    let openai = openai();
+    put(&openai, "some", &json!({"tools": ["send", "absent", "find"]})).expect("a rule");
+    let tools = json!({"tools": [tool("find"), tool("delete"), tool("send")]});
+    let mut messages = vec![json!({"role": "user", "content": "go"})];
+    for name in [json!("send"), json!("find"), Value::Null] {
+        let message = chat(&openai, &json!(messages), &tools);
+        assert_eq!(message["tool_calls"][0]["function"]["name"], name);
+        messages.extend([message, json!({"role": "tool", "content": "done"})]);
+    }
+    assert_eq!(
+        put(&openai, "wrong", &json!({"tools": "send"})),
+        Err("tools".to_owned())
+    );
+}
+
+#[test]
+fn the_words_of_a_result_are_a_failure_only_if_the_rule_names_them() {
+    for (contains, result, is_repeated) in [
+        ("", r#"{"data": 1, "error": null}"#, false),
+        ("", "Closed the ticket about the failed payment.", false),
+        ("", r#"{"error": {"code": 502}}"#, true),
+        ("", "", true),
+        ("timed out", "The request timed out.", true),
+    ] {
+        let openai = openai();
+        put(&openai, "again", &json!({"again": true, "contains": contains})).expect("a rule");
+        let (user, tools) = (
+            json!({"role": "user", "content": "go"}),
+            json!({"tools": [tool("send")]}),
+        );
+        let call = chat(&openai, &json!([user]), &tools);
+        let next = chat(
+            &openai,
+            &json!([user, call, {"role": "tool", "content": result}]),
+            &tools,
+        );
+        assert_eq!(next["tool_calls"].is_array(), is_repeated, "{result}");
+    }
 }

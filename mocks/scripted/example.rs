@@ -4,6 +4,7 @@ use std::cell::Cell;
 
 use serde_json::{Map, Value, json};
 
+use super::pattern;
 use crate::store::json_size;
 
 /// The depth from which optional parts are left out, so that a schema that contains itself has an end.
@@ -14,25 +15,53 @@ const DEEPEST: usize = 32;
 const MAX_PARTS: usize = 10_000;
 /// The bytes of text that count as one more part, so that a schema cannot repeat a long text thousands of times.
 const PART_SIZE: usize = 200;
+/// The number of parts that a text with a pattern counts as.
+const PATTERN_PARTS: usize = 50;
 /// The most items in a list.
 const MAX_ITEMS: u64 = 100;
 /// n8n offers two forms for one thing, and takes only one of them.
 const OTHER_FORM: &str = "__structured__output__array";
+/// The last words of names that stand for an id, as in `order_id` and `invoiceRef`.
+const ID_WORDS: [&str; 6] = ["id", "ids", "uuid", "key", "ref", "reference"];
+/// The words that do so only after another one, as in `order_number`.
+const NUMBER_WORDS: [&str; 3] = ["number", "no", "nr"];
 
-/// Makes an example that a schema allows. Every property is there, and every list has an item.
-pub(crate) fn example(schema: &Value) -> Value {
-    let left = Cell::new(MAX_PARTS);
-    Examples { root: schema, left }.of(schema, "", 0)
+/// Makes an answer that a schema allows. Every property is there, and every list has an item. Ids carry the number of a drill's run.
+pub(crate) fn example(schema: &Value, run: Option<&str>) -> Value {
+    Examples::new(schema, Purpose::Answer, run).of(schema, "", 0)
+}
+
+/// Makes the required arguments of a tool. Any free text may name the order, so each carries the number of a drill's run.
+pub(crate) fn arguments(schema: &Value, run: Option<&str>) -> Value {
+    Examples::new(schema, Purpose::Arguments, run).of(schema, "", 0)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Answer,
+    Arguments,
 }
 
 struct Examples<'s> {
     /// The schema that references point into.
     root: &'s Value,
+    purpose: Purpose,
+    run: Option<&'s str>,
     /// How many parts an example may still get.
     left: Cell<usize>,
 }
 
-impl Examples<'_> {
+impl<'s> Examples<'s> {
+    fn new(root: &'s Value, purpose: Purpose, run: Option<&'s str>) -> Self {
+        let left = Cell::new(MAX_PARTS);
+        Self {
+            root,
+            purpose,
+            run,
+            left,
+        }
+    }
+
     /// Makes an example for a part of the schema. `name` is that of the property.
     fn of(&self, schema: &Value, name: &str, depth: usize) -> Value {
         if depth > DEEPEST || self.left.get() == 0 {
@@ -44,10 +73,12 @@ impl Examples<'_> {
             return self.of(target.unwrap_or(&Value::Null), name, depth + 1);
         }
         let first = |field: &str| schema[field].as_array().and_then(|list| list.first());
+        let run_for_id = self.run.filter(|_| is_id(name));
         let given = [
             schema.get("const"),
             first("enum"),
-            first("examples"),
+            // An example of an id would be the same in every run.
+            first("examples").filter(|_| run_for_id.is_none()),
             schema.get("default"),
         ];
         if let Some(given) = given.into_iter().flatten().find(|given| !given.is_null()) {
@@ -55,7 +86,7 @@ impl Examples<'_> {
             return given.clone();
         }
         for choice in ["anyOf", "oneOf"] {
-            if let Some(choices) = schema[choice].as_array() {
+            if let Some(choices) = schema[choice].as_array().filter(|_| schema.get("properties").is_none()) {
                 let is_null = |choice: &&Value| choice["type"] == "null";
                 let found = choices.iter().find(|choice| depth <= DEEP && !is_null(choice));
                 let found = found.or_else(|| choices.iter().find(is_null)).or(choices.first());
@@ -69,11 +100,11 @@ impl Examples<'_> {
         match kind(schema) {
             "object" => self.object(schema, depth),
             "array" => self.list(schema, name, depth),
-            "integer" | "number" => number(schema),
+            "integer" | "number" => number(schema, run_for_id),
             "boolean" => true.into(),
             "null" => Value::Null,
             _ => {
-                let text = text(schema, name);
+                let text = self.text(schema, name);
                 self.count(text.len());
                 text.into()
             }
@@ -86,16 +117,66 @@ impl Examples<'_> {
     }
 
     fn object(&self, schema: &Value, depth: usize) -> Value {
-        let required = schema["required"].as_array().map_or(&[][..], Vec::as_slice);
+        // An object may demand one of several sets of properties.
+        let lists = [schema, &schema["anyOf"][0], &schema["oneOf"][0]].map(|part| part["required"].as_array());
+        let is_required = |name: &str| lists.iter().flatten().any(|list| list.iter().any(|one| one == name));
+        let has_optional = self.purpose == Purpose::Answer && depth <= DEEP;
         let properties = schema["properties"].as_object().into_iter().flatten();
-        let wanted = properties.filter(|(name, _)| {
-            let is_required = required.iter().any(|one| one == name.as_str());
-            is_required || (depth <= DEEP && *name != OTHER_FORM)
-        });
-        let object: Map<_, _> = wanted
-            .map(|(name, part)| (name.clone(), self.of(part, name, depth + 1)))
-            .collect();
+        let wanted = properties.filter(|(name, _)| is_required(name) || (has_optional && *name != OTHER_FORM));
+        let value = |name: &str, part: &Value| match self.purpose {
+            // A strict schema requires every property, and marks the optional ones by allowing null.
+            Purpose::Arguments if allows_null(part) && part["default"].is_null() => {
+                self.count(PART_SIZE + name.len());
+                Value::Null
+            }
+            _ => self.of(part, name, depth + 1),
+        };
+        let object: Map<_, _> = wanted.map(|(name, part)| (name.clone(), value(name, part))).collect();
         object.into()
+    }
+
+    /// Makes a text in the pattern or the format that the schema asks for, or that the name of the property suggests.
+    fn text(&self, schema: &Value, name: &str) -> String {
+        let length = |name: &str| schema[name].as_u64().map(|length| length.min(10_000) as usize);
+        let (least, most) = (
+            length("minLength").unwrap_or(0),
+            length("maxLength").unwrap_or(usize::MAX),
+        );
+        let run = self.run.filter(|_| self.purpose == Purpose::Arguments || is_id(name));
+        let lower_name = name.to_ascii_lowercase();
+        let format = match schema["format"].as_str() {
+            Some(format) => format,
+            None if run.is_some() && lower_name.ends_with("uuid") => "uuid",
+            None if run.is_some() && is_id(name) => "",
+            None if lower_name.contains("email") || lower_name == "to" => "email",
+            None if lower_name.contains("url") => "uri",
+            None if lower_name.contains("date") => "date",
+            None => "",
+        };
+        let formatted = formatted(format, self.run);
+        let pattern = schema["pattern"].as_str();
+        // Some libraries spell out a format as a pattern too, which a text in that format fits better.
+        if let Some(pattern) = pattern.filter(|_| formatted.is_none() || schema["format"].is_null()) {
+            // Reading a pattern is work, also if it yields nothing.
+            self.count(PART_SIZE * PATTERN_PARTS);
+            if let Some(text) = pattern::matching(pattern, run.unwrap_or_default(), &(least..=most)) {
+                return text;
+            }
+        }
+        match (formatted, run) {
+            (None, Some(run)) => {
+                let text = match is_id(name) {
+                    true => format!("{run:0>least$}"),
+                    false => format!("{:x<least$}", format!("text-{run}")),
+                };
+                // The last digits are those that differ from run to run.
+                text[text.len().saturating_sub(most)..].to_owned()
+            }
+            (formatted, _) => {
+                let text = format!("{:x<least$}", formatted.as_deref().unwrap_or("text"));
+                text.chars().take(most).collect()
+            }
+        }
     }
 
     fn list(&self, schema: &Value, name: &str, depth: usize) -> Value {
@@ -142,18 +223,46 @@ fn merged(one: Value, other: Value) -> Value {
     }
 }
 
-fn number(schema: &Value) -> Value {
+fn allows_null(schema: &Value) -> bool {
+    let list = |field: &str| schema[field].as_array().into_iter().flatten();
+    let mut choices = list("anyOf").chain(list("oneOf"));
+    list("type").any(|kind| kind == "null") || choices.any(|choice| choice["type"] == "null")
+}
+
+/// Returns whether the name of a property says that it holds an id.
+fn is_id(name: &str) -> bool {
+    let mut spaced = String::new();
+    for letter in name.chars() {
+        if letter.is_ascii_uppercase() && spaced.ends_with(|before: char| before.is_ascii_lowercase()) {
+            spaced.push(' ');
+        }
+        spaced.push(letter);
+    }
+    let spaced = spaced.to_ascii_lowercase();
+    match spaced.rsplit_once([' ', '_', '-']) {
+        Some((_, last)) => ID_WORDS.contains(&last) || NUMBER_WORDS.contains(&last),
+        None => ID_WORDS.contains(&spaced.as_str()),
+    }
+}
+
+/// Makes a number that a schema allows: the number of a run, wrapped into the allowed range, or else the one nearest to 1.
+fn number(schema: &Value, run: Option<&str>) -> Value {
     let limit = |name: &str| schema[name].as_f64();
     let is_whole = kind(schema) == "integer";
     let step = limit("multipleOf").filter(|step| *step > 0.0);
     let above = limit("exclusiveMinimum").map(|limit| if is_whole { limit.floor() + 1.0 } else { limit + 0.5 });
     let below = limit("exclusiveMaximum").map(|limit| if is_whole { limit.ceil() - 1.0 } else { limit - 0.5 });
-    let mut number = 1.0_f64
-        .min(limit("maximum").unwrap_or(f64::MAX))
-        .min(below.unwrap_or(f64::MAX));
-    number = number
-        .max(limit("minimum").unwrap_or(f64::MIN))
-        .max(above.unwrap_or(f64::MIN));
+    let most = limit("maximum").unwrap_or(f64::MAX).min(below.unwrap_or(f64::MAX));
+    let least = limit("minimum").unwrap_or(f64::MIN).max(above.unwrap_or(f64::MIN));
+    let mut number = 1.0_f64.min(most).max(least);
+    if let Some(run) = run.and_then(|run| run.parse::<f64>().ok()) {
+        let step = step.unwrap_or(1.0);
+        let choices = ((most - number) / step).floor().max(0.0) + 1.0;
+        number = match (least..=most).contains(&(run * step)) {
+            true => run * step,
+            false => number + (run % choices) * step,
+        };
+    }
     if let Some(step) = step.or(is_whole.then_some(1.0)) {
         number = (number / step).ceil() * step;
         if [limit("maximum"), below]
@@ -171,33 +280,25 @@ fn number(schema: &Value) -> Value {
     }
 }
 
-/// Makes a text in the format that the schema asks for, or that the name of the property suggests.
-fn text(schema: &Value, name: &str) -> String {
-    let name = name.to_ascii_lowercase();
-    let suggested = match schema["format"].as_str() {
-        Some(format) => format,
-        None if name.contains("email") || name == "to" => "email",
-        None if name.contains("url") => "uri",
-        None if name.contains("date") => "date",
-        None => "",
-    };
-    let text = match suggested {
+/// Returns a text in a format of JSON Schema, if that is a known one.
+fn formatted(format: &str, run: Option<&str>) -> Option<String> {
+    let text = match format {
         "email" => "someone@example.com",
         "uri" | "url" => "https://example.com/",
         "date-time" => "2026-01-01T12:00:00Z",
         "date" => "2026-01-01",
         "time" => "12:00:00Z",
         "duration" => "P1D",
-        "uuid" => "123e4567-e89b-42d3-a456-426614174000",
+        "uuid" | "uuid4" => {
+            return Some(format!(
+                "123e4567-e89b-42d3-a456-{:0>12}",
+                run.unwrap_or("426614174000")
+            ));
+        }
         "hostname" => "example.com",
         "ipv4" => "192.0.2.1",
         "ipv6" => "2001:db8::1",
-        _ => "text",
+        _ => return None,
     };
-    let length = |name: &str| schema[name].as_u64().map(|length| length.min(10_000) as usize);
-    let mut text = text.to_owned();
-    while text.chars().count() < length("minLength").unwrap_or(0) {
-        text.push('x');
-    }
-    text.chars().take(length("maxLength").unwrap_or(usize::MAX)).collect()
+    Some(text.to_owned())
 }

@@ -6,8 +6,10 @@
 mod any_host;
 pub(crate) mod compatible;
 pub(crate) mod example;
+mod failure;
 mod identify;
 mod model;
+mod pattern;
 mod prompt;
 mod rule;
 pub(crate) mod vector;
@@ -19,7 +21,7 @@ use crate::ledger::Reply;
 pub(crate) use any_host::AnyHostModels;
 pub(crate) use identify::{answer_other_route, identify};
 pub(crate) use model::{Turn, next_turn};
-pub(crate) use prompt::{Format, Message, Prompt, Tool, ToolChoice};
+pub(crate) use prompt::{Format, History, Message, Prompt, Tool, ToolChoice};
 pub(crate) use rule::Rules;
 
 /// The message of a refusal that a fault demands.

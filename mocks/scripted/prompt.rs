@@ -2,8 +2,7 @@
 
 use serde_json::Value;
 
-/// The words by which the result of a tool says that it failed.
-const FAILURES: [&str; 3] = ["error", "fail", "closed"];
+use super::embedded_json;
 
 /// A parsed request to the model.
 #[derive(Debug, Default)]
@@ -16,9 +15,11 @@ pub(crate) struct Prompt {
     pub(crate) format: Format,
     pub(crate) tools: Vec<Tool>,
     pub(crate) choice: ToolChoice,
-    /// The names of the tools that the model called since the user's last message.
-    pub(crate) called: Vec<String>,
-    last_call: Option<Call>,
+    pub(crate) history: History,
+    /// The text that followed the last call of a tool.
+    pub(super) result: String,
+    /// Whether that result is marked as an error.
+    pub(super) is_error: bool,
     /// Whether a user's message is among the new ones.
     pub(crate) has_user_message: bool,
 }
@@ -36,12 +37,27 @@ pub(crate) struct Message {
     pub(crate) calls: Vec<(String, Value)>,
 }
 
-/// A call of a tool earlier in the conversation.
-#[derive(Debug)]
-struct Call {
-    name: String,
-    arguments: Value,
-    has_failed: bool,
+/// What the model did since the user's last message.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct History {
+    /// The names of the tools that it called.
+    pub(super) called: Vec<String>,
+    /// The arguments of the last call.
+    pub(super) arguments: Value,
+    /// The number of a drill's run, if a request that this one continues has shown it.
+    pub(super) run: Option<String>,
+}
+
+impl History {
+    pub(super) fn add_call(&mut self, name: String, arguments: Value) {
+        self.called.push(name);
+        self.arguments = arguments;
+    }
+
+    /// Returns about how many bytes it takes.
+    pub(crate) fn size(&self) -> usize {
+        crate::store::json_size(&self.arguments) + self.called.iter().map(String::len).sum::<usize>()
+    }
 }
 
 /// The form that the answer must have.
@@ -93,11 +109,10 @@ impl Prompt {
 
     /// Adds the next message.
     pub(crate) fn hear(&mut self, message: Message) {
-        if let Some(call) = &mut self.last_call {
-            call.has_failed = message.reports_failure || is_failure(&message.text);
-        }
+        self.result.clone_from(&message.text);
+        self.is_error = message.reports_failure;
         if message.is_users {
-            self.called.clear();
+            self.history = History::default();
             self.has_user_message = true;
         }
         if !message.text.is_empty() {
@@ -106,20 +121,41 @@ impl Prompt {
             self.last = message.text;
         }
         for (name, arguments) in message.calls {
-            self.called.push(name.clone());
-            self.last_call = Some(Call {
-                name,
-                arguments,
-                has_failed: true,
-            });
+            self.history.add_call(name, arguments);
+            self.result.clear();
         }
     }
 
-    /// Returns the last call with its arguments if it failed, and was the first of its tool.
-    pub(super) fn failed_call(&self) -> Option<(String, Value)> {
-        let call = self.last_call.as_ref()?;
-        let calls = self.called.iter().filter(|called| **called == call.name).count();
-        (call.has_failed && calls == 1).then(|| (call.name.clone(), call.arguments.clone()))
+    /// Continues a conversation that the provider has stored.
+    pub(crate) fn continue_from(&mut self, earlier: &History) {
+        let own = std::mem::replace(&mut self.history, earlier.clone());
+        if !own.called.is_empty() {
+            self.history.called.extend(own.called);
+            self.history.arguments = own.arguments;
+        }
+    }
+
+    /// Returns the tool that the model called last, if it has called it only once.
+    pub(super) fn tool_called_once(&self) -> Option<&str> {
+        let (last, earlier) = self.history.called.split_last()?;
+        (!earlier.contains(last)).then_some(last.as_str())
+    }
+
+    /// Returns whether the last result has the form of a failure: it is marked as one, is empty, or is an object whose `error` is set.
+    pub(super) fn has_error_result(&self) -> bool {
+        let is_set = |error: &Value| !(error.is_null() || *error == false || *error == "" || *error == 0);
+        let has_error = || embedded_json(&self.result).is_some_and(|result| is_set(&result["error"]));
+        self.is_error || self.result.trim().is_empty() || has_error()
+    }
+
+    /// Returns whether the request lets the model call a tool.
+    pub(super) fn allows(&self, name: &str) -> bool {
+        let is_chosen = match &self.choice {
+            ToolChoice::Auto | ToolChoice::Required => true,
+            ToolChoice::None => false,
+            ToolChoice::Named(chosen) => chosen == name,
+        };
+        is_chosen && self.tools.iter().any(|tool| tool.name == name)
     }
 
     /// Returns whether the model must call a tool, and has none that it could call.
@@ -130,10 +166,4 @@ impl Prompt {
             ToolChoice::Named(name) => self.tools.iter().all(|tool| tool.name != *name),
         }
     }
-}
-
-/// A tool that fails returns an error or nothing.
-fn is_failure(result: &str) -> bool {
-    let result = result.to_ascii_lowercase();
-    result.trim().is_empty() || FAILURES.iter().any(|word| result.contains(word))
 }

@@ -4,29 +4,30 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
 
-use super::model::Turn;
-use super::prompt::Prompt;
 use crate::attempt::{InvalidField, PutResult, SeedProvider, SeedResource};
 use crate::store::{Object, Tx};
 
-const FIELDS: [&str; 5] = ["contains", "answer", "tool", "arguments", "again"];
+const FIELDS: [&str; 6] = ["contains", "answer", "tool", "arguments", "again", "tools"];
 
 /// A rule: if the last message contains a text, the model gives an answer or calls a tool.
 #[derive(Debug)]
 pub(super) struct Rule {
     id: Arc<str>,
     /// The text; empty for any message.
-    contains: String,
-    action: Action,
+    pub(super) contains: String,
+    pub(super) action: Action,
 }
 
 #[derive(Debug)]
-enum Action {
+pub(super) enum Action {
     Answer(String),
-    /// Call a tool, with these arguments or else with some that its schema allows.
+    /// Call a tool, with these arguments or else with some that its schema allows. It must be offered, and is called once for each
+    /// message of the user.
     Call(String, Option<Value>),
     /// Call the tool again that has just failed, once.
     CallAgain,
+    /// Call only these of the offered tools, in this order.
+    Choose(Vec<String>),
 }
 
 impl Object for Rule {
@@ -34,33 +35,6 @@ impl Object for Rule {
 
     fn id(&self) -> Arc<str> {
         Arc::clone(&self.id)
-    }
-}
-
-impl Rule {
-    /// Returns what the rule makes of a prompt, if it applies. A tool is called only if it is offered, and once for each message of the user.
-    pub(super) fn apply(&self, prompt: &Prompt) -> Option<Turn> {
-        if !prompt.last.contains(&self.contains) {
-            return None;
-        }
-        match &self.action {
-            Action::CallAgain => {
-                let (name, arguments) = prompt.failed_call()?;
-                Some(Turn::Call { name, arguments })
-            }
-            Action::Answer(text) => Some(Turn::Answer(text.clone())),
-            Action::Call(name, _) if prompt.called.contains(name) => None,
-            Action::Call(name, arguments) => {
-                let tool = prompt.tools.iter().find(|tool| tool.name == *name)?;
-                Some(match arguments {
-                    None => tool.call(),
-                    Some(arguments) => Turn::Call {
-                        name: name.clone(),
-                        arguments: arguments.clone(),
-                    },
-                })
-            }
-        }
     }
 }
 
@@ -91,6 +65,8 @@ impl SeedProvider for Rules {
                 | ("arguments", Value::Object(_))
                 | ("answer", _)
                 | ("again", Value::Bool(true)) => continue,
+                ("tools", _) if tool_names(value).is_some() => continue,
+                ("tools", _) => "must be a list of one or more names of tools",
                 ("contains" | "tool", _) => "must be a text",
                 ("arguments", _) => "must be an object",
                 ("again", _) => "must be true",
@@ -101,14 +77,19 @@ impl SeedProvider for Rules {
             );
         }
         let text = |name: &str| fields.get(name).and_then(Value::as_str).map(str::to_owned);
-        let action = match (fields.get("answer"), text("tool")) {
-            (None, None) if fields.contains_key("again") => Some(Action::CallAgain),
-            _ if fields.contains_key("again") => None,
-            (Some(Value::String(text)), None) => Some(Action::Answer(text.clone())),
-            (Some(json), None) => Some(Action::Answer(json.to_string())),
-            (None, Some(tool)) => Some(Action::Call(tool, fields.get("arguments").cloned())),
+        let action = match (
+            fields.get("answer"),
+            text("tool"),
+            fields.get("again"),
+            fields.get("tools"),
+        ) {
+            (Some(Value::String(text)), None, None, None) => Some(Action::Answer(text.clone())),
+            (Some(json), None, None, None) => Some(Action::Answer(json.to_string())),
+            (None, Some(tool), None, None) => Some(Action::Call(tool, fields.get("arguments").cloned())),
+            (None, None, Some(_), None) => Some(Action::CallAgain),
+            (None, None, None, Some(tools)) => tool_names(tools).map(Action::Choose),
             _ => {
-                let why = "give one of `answer`, a text or JSON, `tool`, the name of a tool to call, and `again`";
+                let why = "give one of `answer`, a text or JSON, `tool`, the name of a tool to call, `tools`, the names of all to call, and `again`";
                 wrong.push(InvalidField::new("", &Value::Null, why));
                 None
             }
@@ -128,4 +109,9 @@ impl SeedProvider for Rules {
         }
         Ok(PutResult { new, shown })
     }
+}
+
+fn tool_names(list: &Value) -> Option<Vec<String>> {
+    let names = list.as_array().filter(|names| !names.is_empty())?.iter();
+    names.map(|name| name.as_str().map(str::to_owned)).collect()
 }

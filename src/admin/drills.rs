@@ -73,6 +73,9 @@ struct DrillRequest {
     assume: Vec<String>,
     hold_limit: Option<String>,
     jobs: Option<std::num::NonZeroU8>,
+    model_retry: Option<bool>,
+    #[serde(default)]
+    model_tools: Vec<String>,
 }
 
 impl DrillRegistry {
@@ -263,6 +266,8 @@ impl DrillRequest {
             hold_limit: time("hold_limit", &self.hold_limit, drill::HOLD_LIMIT)?,
             jobs: self.jobs.map_or(drill::JOBS, |jobs| jobs.get().into()),
             once: self.once,
+            model_retry: self.model_retry.unwrap_or(true),
+            model_tools: self.model_tools.clone(),
             only: parse_all("only", &self.only)?,
             skip: parse_all("skip", &self.skip)?,
             assumptions: parse_all("assume", &self.assume)?,

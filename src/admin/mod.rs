@@ -13,6 +13,7 @@ mod hooks;
 mod mail;
 mod mailpit;
 mod metrics;
+mod model_sessions;
 mod objects;
 mod openapi;
 mod proxy_ports;

@@ -7,8 +7,8 @@ use http::{Method, StatusCode};
 use super::openapi::Type::{self, *};
 use super::schemas::*;
 use super::{
-    AdminContext, about, clock, deliver, drills, events, expect, faults, holds, hooks, mail, metrics, objects, openapi,
-    proxy_ports, relays, reset, search_lag, stats,
+    AdminContext, about, clock, deliver, drills, events, expect, faults, holds, hooks, mail, metrics, model_sessions,
+    objects, openapi, proxy_ports, relays, reset, search_lag, stats,
 };
 
 /// One call of the admin API: its handler, and what the OpenAPI document says of it.
@@ -174,6 +174,22 @@ pub(super) fn routes() -> Vec<Route> {
             .about("Returns the number for the next run of a drill, which no other run gets")
             .query(IN_SCOPE)
             .json(S::CREATED, NEXT_RUN),
+        get("/_model_sessions", model_sessions::list)
+            .about("Lists the open sessions of drills with the scripted model")
+            .query(IN_SCOPE)
+            .json(S::OK, MODEL_SESSIONS),
+        put("/_model_sessions/{id}", model_sessions::open)
+            .about("Sets how the scripted model acts in the runs of a drill, for as long as the response stays open")
+            .query(IN_SCOPE)
+            .body(MODEL_SETTINGS)
+            .text("text/event-stream")
+            .errors(&[S::CONFLICT]),
+        post("/_model_sessions/{id}/runs", model_sessions::update_run)
+            .about("Adds a run to a session, or names an attempt of the run that gets a fault")
+            .query(IN_SCOPE)
+            .body(MODEL_RUN_UPDATE)
+            .json(S::OK, MODEL_RUN)
+            .errors(&[S::NOT_FOUND]),
         get("/_drills/{id}", drills::show)
             .about("Returns one drill")
             .json(S::OK, DRILL)

@@ -47,6 +47,9 @@ const FIRED_RULE: Type = object!("FiredRule" { rule: Text, mode: Text, how: Opti
 const SUMMARY: Type = object!("Summary" {
     service: Text, transport: Word(|| vec!["http", "smtp", "sql", "tcp"]), endpoint: Text, fields: Map(&Text), key: OrNull(&Text),
     key_place: OrNull(&Text), key_mismatch: Flag, advice: OrNull(&Text), modelled: Flag, search_lags: Flag,
+    model: Optional(&object! {
+        tools: TEXTS, follows: OrNull(&Text), calls: OrNull(&Text), is_retry: Flag, may_retry: Flag, shows_run: Flag,
+    }),
     changes: List(&object! {
         action: Word(|| vec!["created", "changed", "unchanged", "deleted", "unknown"]),
         category: Word(|| vec!["money", "message", "record", "cost"]), kind: Text, id: Text, count: Count, target: Text,
@@ -151,6 +154,7 @@ pub(super) const NEW_DRILL: Type = object!("NewDrill" {
     url: Text, body: Optional(&Any), method: OptionalOrNull(&Text), headers: Optional(&Map(&Any)), quiet: OptionalOrNull(&DURATION),
     timeout: OptionalOrNull(&DURATION), once: Optional(&Flag), only: Optional(&TEXTS), skip: Optional(&TEXTS),
     assume: Optional(&TEXTS), hold_limit: OptionalOrNull(&DURATION), jobs: OptionalOrNull(&Count),
+    model_retry: OptionalOrNull(&Flag), model_tools: Optional(&TEXTS),
 });
 const VERDICT: Type = Word(|| vec!["duplicate", "inconclusive", "lost", "safe"]);
 pub(super) const DRILL: Type = object!("Drill" {
@@ -183,6 +187,12 @@ pub(super) const DRILL: Type = object!("Drill" {
 });
 pub(super) const DRILLS: Type = object! { drills: List(&DRILL), needs_token: Flag };
 pub(super) const NEXT_RUN: Type = object! { run: Count };
+pub(super) const MODEL_SESSIONS: Type = object! { sessions: TEXTS };
+pub(super) const MODEL_SETTINGS: Type =
+    object! { retry: Optional(&Flag), tools: Optional(&TEXTS), exclusive: Optional(&Flag) };
+pub(super) const MODEL_RUN_UPDATE: Type =
+    object! { run: Text, baseline: Optional(&Flag), fault: OptionalOrNull(&Count) };
+pub(super) const MODEL_RUN: Type = object! { run: Text };
 
 const MAIL_SUMMARY: Type = object!("MailSummary" {
     id: Text, scope: Text, accepted: Time, message_id: OrNull(&Text), subject: OrNull(&Text), size: Count, sha256: Text,

@@ -133,6 +133,9 @@ impl<P: Provider> MockHandler<P> {
         if let Some(details) = &self.details {
             let _ = details.unchanged.set(findings.unchanged);
             let _ = details.stored_emails.set(findings.emails);
+            if let Some(turn) = findings.model_turn {
+                let _ = details.model_turn.set(turn);
+            }
         }
         handle.note(|entry| {
             let unmodelled = findings.unmodelled.iter().map(|what| Entry::unmodelled_note(what));

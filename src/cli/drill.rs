@@ -133,6 +133,8 @@ impl Drill {
             },
             jobs: self.jobs,
             once: self.once,
+            model_retry: !self.no_model_retry,
+            model_tools: self.model_tool.clone(),
             sweep: sweep.clone(),
             worker_env: setup.variables.clone(),
             firewall: setup.firewall.clone(),

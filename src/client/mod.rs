@@ -1,5 +1,6 @@
 //! A client for the admin API of a running suite, as any script could be one.
 
+mod model_session;
 mod sse;
 
 use std::time::Duration;
@@ -13,6 +14,7 @@ use hyper_util::rt::TokioExecutor;
 use serde::Deserialize;
 use serde_json::Value;
 
+pub(crate) use self::model_session::{ModelSession, ModelSettings};
 pub use self::sse::{Decoder, LineTooLong};
 
 /// Why a call to the suite failed.
@@ -135,7 +137,11 @@ impl SuiteClient {
     ///
     /// Fails if the suite cannot be reached, or its answer is none that a suite gives.
     pub async fn stream(&self, path: &str) -> Result<Incoming, ClientError> {
-        let (status, incoming) = self.send(Method::GET, path, None).await?;
+        self.stream_with(Method::GET, path, None).await
+    }
+
+    async fn stream_with(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Incoming, ClientError> {
+        let (status, incoming) = self.send(method, path, body).await?;
         if status.is_success() {
             return Ok(incoming);
         }

@@ -82,8 +82,11 @@ pub(super) fn for_duplicate(
             return (fix, flag(Assumed::KeyEnforced));
         }
         Cause::Fallback => format!("Fall back only if the first provider cannot have got the request, and {tell}."),
+        Cause::ModelRetry if effect.enforces_key => {
+            format!("Let the tool send a key in {place}, made from the {event} and not by the model.")
+        }
         Cause::ModelRetry => {
-            format!("Let the tool respond \"perhaps done, do not repeat it\" instead of an error, and {tell}.")
+            format!("Let the tool claim the {event} in a database first, and do nothing if it is called again; {tell}.")
         }
         Cause::Retry if let Some(own) = &own => own.clone(),
         _ if is_sql && effect.change.kind == "row" => {

@@ -1,5 +1,6 @@
 //! Why something happened twice, read from the evidence of one run.
 
+use super::model;
 use super::outcome::{DrillOutcome, ScenarioResult};
 use super::request::Request;
 use super::run::TryReason;
@@ -48,11 +49,10 @@ pub(super) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: 
         && reason == run.reason_of(first.request.id)
         && scenario.redelivery != Redelivery::Concurrent
         && !is_killed;
-    let is_tool = call.is_some_and(|call| outcome.names[call].nodes.iter().any(|node| node.is_tool));
     match () {
         () if result.name == ScenarioName::BASELINE => Cause::InBaseline,
         () if first.request.provider != repeat.request.provider => Cause::Fallback,
-        () if is_same_try && is_tool => Cause::ModelRetry,
+        () if model::made_repeat(run, &first.request, &repeat.request) => Cause::ModelRetry,
         () if repeat.enforces_key && (repeat.key().is_none() || first.key().is_none()) => Cause::NoKey,
         () if repeat.enforces_key => Cause::NewKey,
         () if repeat.change.kind == "delivery" && repeat.key().is_some() && repeat.key() == first.key() => {

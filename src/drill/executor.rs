@@ -85,6 +85,7 @@ pub(super) fn execute<'s>(
         // The server counts them, so that drills that run at the same time never share one.
         let (_, next) = session.options.client.json(Method::POST, "/_drills/runs", None).await?;
         let id = next["run"].to_string();
+        session.model.add_run(&id, name == ScenarioName::BASELINE).await?;
         let index = session.recorder.lock().begin(&id, name == ScenarioName::BASELINE);
         let mut execution = Execution {
             session,

@@ -170,6 +170,7 @@ impl<'s> FaultDriver<'s> {
         let (id, fault) = (hold.request.id, self.name.scenario.fault);
         run.fired = true;
         run.touched.push(id);
+        self.session.model.add_fault(&run.id, id).await?;
         let then = match fault {
             Injection::Hold | Injection::CommitLate | Injection::Kill | Injection::Align | Injection::None => {
                 if fault == Injection::CommitLate {

@@ -6,7 +6,7 @@
 //! - What was observed: `request`, `trigger_end` and `run`. What to try: `scenario`, `assumption`, `options`, `plan` and `by_node` (for n8n).
 //! - The verdict, in pure functions: `signature` (how alike two things are), `state` (what exists after a run), `neighbours` (other
 //!   clients' calls), `baseline`, `compare`, `doubt`, `recalculation` (an update that adds), `unmodelled` (what a mock did not
-//!   understand), `verdict` and `baseline_verdict`.
+//!   understand), `model` (what an agent's model did), `verdict` and `baseline_verdict`.
 //! - Its words: `names`, `repeat` (commands to paste), `network` (blocked calls), `outcome`, `cause`, `advice`, `doubt_advice`,
 //!   `findings`, `set` (several drills) and `report`.
 //! - One run: `process`, `trigger`, `worker`, `recorder` (follows the server), `rules`, `rejections`, `session`, `injector` (which call gets the
@@ -30,6 +30,7 @@ mod executor;
 mod faulting;
 mod findings;
 mod injector;
+mod model;
 mod names;
 mod neighbours;
 mod network;

@@ -43,6 +43,10 @@ pub(crate) struct DrillOptions {
     pub(crate) jobs: usize,
     /// Whether the event is never sent again.
     pub(crate) once: bool,
+    /// Whether the scripted model calls a tool again after it met a fault.
+    pub(crate) model_retry: bool,
+    /// The tools that the scripted model calls, or none for all.
+    pub(crate) model_tools: Vec<String>,
     /// What finishes jobs that were left unfinished. It runs twice after each job.
     pub(crate) sweep: Option<Trigger>,
     pub(crate) worker: Option<WorkerCommands>,
@@ -87,6 +91,8 @@ impl DrillOptions {
             hold_limit: HOLD_LIMIT,
             jobs: JOBS,
             once: false,
+            model_retry: true,
+            model_tools: Vec::new(),
             sweep: None,
             worker: None,
             worker_env: BTreeMap::new(),
@@ -170,6 +176,9 @@ impl DrillOptions {
         for assumption in &self.assumptions {
             add("assume", &assumption.to_string());
         }
+        for tool in &self.model_tools {
+            add("model-tool", tool);
+        }
         match &self.sweep {
             Some(Trigger::Request { method, url, body, .. }) => {
                 add("sweep", &format!("{method} {url}"));
@@ -188,6 +197,9 @@ impl DrillOptions {
         }
         if self.once {
             line += "--once ";
+        }
+        if !self.model_retry {
+            line += "--no-model-retry ";
         }
         match self.sign.as_ref().map(SigningSecret::scheme) {
             Some(SignatureScheme::Stripe) => line += "--sign \"stripe:${SIGNING_SECRET:?}\" ",

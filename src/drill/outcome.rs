@@ -9,6 +9,7 @@ use time::macros::format_description;
 use super::baseline::Baseline;
 use super::baseline_verdict::judge_baseline;
 use super::doubt::Doubt;
+use super::model;
 use super::names::{CallName, shortened};
 use super::network::DirectConnections;
 use super::options::DrillOptions;
@@ -33,6 +34,8 @@ pub(crate) struct DrillOutcome {
     pub(super) pending: Vec<ScenarioName>,
     /// What was left out, each with the reason.
     pub(super) omitted: Vec<(String, String)>,
+    /// What the verdict takes for granted about a model that calls tools.
+    pub(super) model_assumptions: Vec<String>,
     /// A doubt about the drill as a whole.
     pub(super) doubt: Option<Doubt>,
     /// Whether the user has left no scenario out.
@@ -119,8 +122,9 @@ impl DrillOutcome {
         options: &DrillOptions,
         baseline: Arc<Baseline>,
         pending: Vec<ScenarioName>,
-        omitted: Vec<(String, String)>,
+        mut omitted: Vec<(String, String)>,
     ) -> Self {
+        omitted.extend(model::omission(options, &baseline));
         let mut names = call_names(&baseline);
         let mut n8n = None;
         if let Trigger::Workflow { workflow, .. } = &options.trigger {
@@ -139,6 +143,7 @@ impl DrillOutcome {
         let mut outcome = Self {
             event: options.trigger.event_name(),
             direct: DirectConnections::of(options, baseline.is_async),
+            model_assumptions: model::assumptions(options, &baseline),
             baseline,
             names,
             pending,

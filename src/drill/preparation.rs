@@ -11,6 +11,7 @@ use super::baseline::{Baseline, BaselineCall};
 use super::doubt::{Doubt, disturbance};
 use super::error::DrillError;
 use super::executor::execute;
+use super::model;
 use super::neighbours::Neighbours;
 use super::options::DrillOptions;
 use super::run::{Run, Trouble};
@@ -68,6 +69,8 @@ pub(super) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
     if baseline.calls.is_empty() {
         return Err(DrillError::KnownEvent(knows_its_event(options)));
     }
+    model::check_baseline(options, &baseline).map_err(|error| explained(error, &baseline.run))?;
+    baseline.is_marked &= model::prompts_show_run(&baseline.run);
     if let Some(insight) = options.insight() {
         baseline.has_samples = insight.has_samples();
         for call in &mut baseline.calls {

@@ -67,9 +67,10 @@ fn repeated_write(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &D
     let times = (first.arrived?, repeat.arrived?);
     let is_same_try = run.try_number(first.id) == run.try_number(repeat.id) && result.name.call.is_some();
     let retrying = insight.retrying_node(times.0, times.1).filter(|_| is_same_try);
+    let is_tool = outcome.names[duplicate.call?].nodes.iter().any(|node| node.is_tool);
     let how = match (cause(outcome, result, duplicate), retrying) {
         (Cause::InBaseline | Cause::Fallback, _) => return None,
-        (Cause::ModelRetry, _) => match insight.tool_called_again(times.0, times.1) {
+        _ if is_tool && is_same_try => match insight.tool_called_again(times.0, times.1) {
             Some(tool) => Repetition::Tool(tool),
             None => Repetition::Retry(Insight::own_name(retrying?)?),
         },

@@ -29,6 +29,7 @@ use super::scenario::{Redelivery, ScenarioName};
 use super::session::{Pace, Session};
 use super::trigger_end::EndKind;
 use super::verdict::Verdict;
+use crate::client::ModelSession;
 
 /// How often a race inside one node is repeated. One round in a hundred has no duplicate.
 const MORE_RACES: usize = 3;
@@ -67,7 +68,14 @@ pub(crate) async fn run(
     }
     let before = Rejections::read(options).await?;
     let (recorder, stream) = Recorder::open(&options.client, !options.is_private).await?;
-    let session = Session::new(options, recorder);
+    let model = ModelSession::open(
+        &options.client,
+        options.is_private,
+        options.model_retry,
+        &options.model_tools,
+    )
+    .await?;
+    let session = Session::new(options, recorder, model);
     let mut scheduler = Scheduler {
         session: &session,
         steps,

@@ -9,12 +9,14 @@ use super::recorder::Recorder;
 use super::rejections::Rejections;
 use super::rules::InstalledRules;
 use super::worker::StartedWorker;
+use crate::client::ModelSession;
 
 /// A drill that is under way.
 #[derive(Debug)]
 pub(super) struct Session<'o> {
     pub(super) options: &'o DrillOptions,
     pub(super) recorder: Recorder,
+    pub(super) model: ModelSession,
     pub(super) rules: InstalledRules,
     pub(super) worker: StartedWorker,
     /// What the server has rejected in all runs, if it is reset before each.
@@ -34,10 +36,11 @@ pub(super) struct Pace {
 }
 
 impl<'o> Session<'o> {
-    pub(super) fn new(options: &'o DrillOptions, recorder: Recorder) -> Self {
+    pub(super) fn new(options: &'o DrillOptions, recorder: Recorder, model: ModelSession) -> Self {
         Self {
             options,
             recorder,
+            model,
             rules: InstalledRules::default(),
             worker: StartedWorker::default(),
             rejections: Mutex::default(),

@@ -34,6 +34,26 @@ pub(crate) struct Summary {
     /// Whether the real service's search finds new objects only after a delay.
     pub(crate) search_lags: bool,
     pub(crate) changes: Vec<Change>,
+    /// What the scripted model did, if the request offered it tools.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) model: Option<ModelTurn>,
+}
+
+/// A turn of the scripted model in which it was offered tools.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct ModelTurn {
+    /// The names of the offered tools.
+    pub(crate) tools: Vec<String>,
+    /// The tool whose result the request brought.
+    pub(crate) follows: Option<String>,
+    /// The tool that the model called.
+    pub(crate) calls: Option<String>,
+    /// Whether it called that tool again, because the tool had failed.
+    pub(crate) is_retry: bool,
+    /// Whether it would do so after a fault.
+    pub(crate) may_retry: bool,
+    /// Whether the request has the number of a drill's run in it.
+    pub(crate) shows_run: bool,
 }
 
 /// The protocol of an attempt.
@@ -120,6 +140,7 @@ pub struct RequestDetails {
     pub(crate) stored_emails: OnceLock<Vec<EmailDetails>>,
     /// The effects that a write which changed nothing would have had.
     pub(crate) unchanged: OnceLock<Vec<Effect>>,
+    pub(crate) model_turn: OnceLock<ModelTurn>,
     /// The changes, if they do not follow from the effects.
     pub(crate) changes: Option<Vec<Change>>,
 }

@@ -37,6 +37,8 @@ pub struct WorkflowSource {
     pub(crate) headers: Vec<(String, String)>,
     /// The objects of the user's seed file, which no sample replaces.
     pub(crate) own_objects: Value,
+    /// The tools that the scripted model calls, or none for all.
+    pub(crate) model_tools: Vec<String>,
     /// The event for its trigger, as JSON with `{run}`. Without one, it is made from what the workflow reads.
     pub event: Option<Value>,
     /// The owner's credentials, as `n8n export:credentials --decrypted` writes them.
@@ -68,6 +70,7 @@ impl WorkflowSource {
             name,
             headers: Vec::new(),
             own_objects: Value::Null,
+            model_tools: Vec::new(),
             event: None,
             credentials: Vec::new(),
             mends: true,

@@ -19,7 +19,7 @@ use super::seeds::{Subject, Table, objects, tables};
 use super::source::WorkflowSource;
 use super::store::{keeps_history, uses_server, uses_static_data};
 use super::values::with_run;
-use crate::client::SuiteClient;
+use crate::client::{ModelSession, SuiteClient};
 
 /// How long an activated webhook may take until it listens.
 const ACTIVATION: Duration = Duration::from_secs(30);
@@ -61,6 +61,9 @@ pub(super) struct Stage {
     /// Whether nobody else uses the suite, so that it can be reset and seeded.
     has_own_suite: bool,
     own_objects: Value,
+    model_tools: Vec<String>,
+    /// The session for the runs outside a drill, in which the model must make up the same arguments.
+    model: Option<ModelSession>,
     /// The path of the project's Data Tables, once one is needed.
     tables_path: Option<String>,
     /// The tables that the drill has created, each with its id and columns.
@@ -75,6 +78,8 @@ impl Stage {
             suite,
             has_own_suite: source.has_own_suite,
             own_objects: source.own_objects.clone(),
+            model_tools: source.model_tools.clone(),
+            model: None,
             tables_path: None,
             tables: BTreeMap::new(),
             copies: Vec::new(),
@@ -83,7 +88,11 @@ impl Stage {
 
     /// Sets everything up for the run with these digits, and returns the copies to start.
     pub(super) async fn set(&mut self, bundle: &Bundle, variant: &Variant, digits: &str) -> Result<Copies, StageError> {
-        self.n8n.control.begin(digits);
+        if self.model.is_none() {
+            let session = ModelSession::open(&self.suite, self.has_own_suite, false, &self.model_tools).await;
+            self.model = Some(session.map_err(N8nError::from)?);
+        }
+        self.begin(digits).await?;
         let subjects = bundle.subjects();
         // The owner's database keeps the jobs of earlier runs, and without their claims a sweeper would do them again.
         let keeps_claims = bundle.nodes().any(uses_server);
@@ -109,7 +118,7 @@ impl Stage {
 
     /// Adds what the event of another run should find to the run that is under way.
     pub(super) async fn add_samples(&self, bundle: &Bundle, digits: &str) -> Result<(), N8nError> {
-        self.n8n.control.begin(digits);
+        self.begin(digits).await?;
         let subjects = bundle.subjects();
         for (name, table) in tables(&subjects) {
             if let Some((path, (id, _))) = self.tables_path.as_ref().zip(self.tables.get(&name)) {
@@ -119,14 +128,20 @@ impl Stage {
         self.seed(&subjects, digits).await
     }
 
+    async fn begin(&self, digits: &str) -> Result<(), N8nError> {
+        self.n8n.control.begin(digits);
+        if let Some(model) = &self.model {
+            model.add_run(digits, false).await?;
+        }
+        Ok(())
+    }
+
     async fn seed(&self, subjects: &[Subject], digits: &str) -> Result<(), N8nError> {
-        // Real models call a tool again that failed, and nobody can know when.
-        let again = ("/_objects/openai/rules/again".to_owned(), json!({"again": true}));
         let seeds = objects(subjects)
             .into_iter()
             .filter(|seed| !seed.is_in(&self.own_objects))
             .map(|seed| (seed.path(digits), with_run(&seed.fields, digits)));
-        for (path, fields) in seeds.chain([again]) {
+        for (path, fields) in seeds {
             // If a mock rejects a seed, its node finds nothing and is reported as replaced.
             self.suite.ask(Method::PUT, &path, Some(&fields)).await?;
         }

@@ -1,6 +1,6 @@
 //! What a provider finds out about an attempt only while it handles it, beside the effects.
 
-use crate::ledger::summary::EmailDetails;
+use crate::ledger::summary::{EmailDetails, ModelTurn};
 use crate::ledger::{Correlation, Effect};
 
 /// What a transaction has to say about its attempt.
@@ -16,6 +16,7 @@ pub(crate) struct Findings {
     pub(crate) emails: Vec<EmailDetails>,
     /// The hashes that find duplicates of these emails.
     pub(crate) correlations: Vec<Correlation>,
+    pub(crate) model_turn: Option<ModelTurn>,
 }
 
 impl Findings {

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 use time::OffsetDateTime;
 use tokio_util::sync::CancellationToken;
 
+use super::tx::AttemptContext;
 use super::tx::Tx;
 use super::world::{World, WorldState};
 use super::{LateCorrelation, Scope, Shared, Stale, lock};
@@ -213,6 +214,12 @@ impl AttemptHandle {
         }
         let now = self.shared.now().saturating_add(state.clock);
         let mut tx = Tx::new(&mut state, now);
+        tx.attempt = Some(AttemptContext {
+            id: self.id,
+            scope: &self.world.scope,
+            ledger: &self.shared.ledger,
+            model_sessions: &self.shared.model_sessions,
+        });
         let result = work(&mut tx);
         let mut commit = std::mem::take(&mut tx.commit);
         let (decision, answer) = on_commit(&result, &commit.effects);

@@ -13,6 +13,7 @@ mod handle;
 mod initial;
 mod late;
 mod memory;
+mod model_sessions;
 mod scope;
 mod table;
 mod timers;
@@ -38,6 +39,7 @@ pub use initial::InitialState;
 pub use late::LateCorrelation;
 pub use memory::MemoryUse;
 use memory::{Eviction, Memory};
+pub(crate) use model_sessions::{DrillRun, ModelSessions, ResultComparison};
 pub use scope::{InvalidScope, Scope};
 pub use table::{Object, Retention, json_size};
 use timers::Timers;
@@ -93,6 +95,7 @@ struct Shared {
     resetting: RwLock<()>,
     freeing: Freeing,
     memory: Arc<Memory>,
+    model_sessions: ModelSessions,
 }
 
 impl std::fmt::Debug for Store {
@@ -128,6 +131,7 @@ impl Store {
             resetting: RwLock::new(()),
             freeing: Freeing::default(),
             memory: Arc::new(Memory::new(memory)),
+            model_sessions: ModelSessions::default(),
         }))
     }
 
@@ -135,6 +139,10 @@ impl Store {
     #[must_use]
     pub fn ledger(&self) -> &Ledger {
         &self.0.ledger
+    }
+
+    pub(crate) fn model_sessions(&self) -> &ModelSessions {
+        &self.0.model_sessions
     }
 
     /// Counts a new attempt, and returns its handle.

@@ -7,11 +7,11 @@ use std::sync::{Arc, LazyLock};
 
 use time::{Duration, OffsetDateTime};
 
-use super::Findings;
 use super::table::{AnyObject, Object, Table, TableView, Version};
 use super::world::WorldState;
-use crate::ledger::summary::EmailDetails;
-use crate::ledger::{Correlation, Effect};
+use super::{Findings, ModelSessions, Scope};
+use crate::ledger::summary::{EmailDetails, ModelTurn};
+use crate::ledger::{Correlation, Effect, Ledger};
 
 /// The most remarks of one sort that an attempt gets in the journal.
 const MAX_NOTES: usize = 10;
@@ -60,11 +60,22 @@ pub fn own_partition() -> Arc<str> {
     Arc::clone(&NAME)
 }
 
+/// The attempt that a transaction commits, and what it may read outside its world.
+#[derive(Clone, Copy)]
+pub(crate) struct AttemptContext<'a> {
+    pub(crate) id: u64,
+    pub(crate) scope: &'a Scope,
+    pub(crate) ledger: &'a Ledger,
+    pub(crate) model_sessions: &'a ModelSessions,
+}
+
 /// A transaction in one world. Other attempts see its changes only after it was committed.
 pub struct Tx<'a> {
     state: &'a mut WorldState,
     pub(crate) commit: Commit,
     pub(crate) findings: Option<Box<Findings>>,
+    /// None unless it commits an attempt.
+    pub(crate) attempt: Option<AttemptContext<'a>>,
     partition: Arc<str>,
     now: OffsetDateTime,
 }
@@ -83,6 +94,7 @@ impl<'a> Tx<'a> {
             state,
             commit: Commit::default(),
             findings: None,
+            attempt: None,
             partition: own_partition(),
             now,
         }
@@ -262,6 +274,11 @@ impl<'a> Tx<'a> {
     pub(crate) fn sent_stored_email(&mut self, email: EmailDetails, correlations: Vec<Correlation>) {
         self.findings().emails.push(email);
         self.findings().correlations.extend(correlations);
+    }
+
+    /// Records what the scripted model did with the tools that it was offered.
+    pub(crate) fn describe_model_turn(&mut self, turn: ModelTurn) {
+        self.findings().model_turn = Some(turn);
     }
 
     fn findings(&mut self) -> &mut Findings {

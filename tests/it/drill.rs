@@ -1,5 +1,6 @@
 //! `ackdrop drill`: its tests, and the workflows that they share.
 
+mod agents;
 mod command;
 mod direct;
 mod files;

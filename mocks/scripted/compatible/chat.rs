@@ -9,8 +9,8 @@ use crate::mocks::scripted::{Turn, event_stream, json_reply, next_turn, tokens};
 use crate::store::Tx;
 
 pub(crate) fn create(tx: &mut Tx<'_>, body: &Value) -> OpenAiResult {
-    let prompt = read_prompt(body, "messages")?;
-    let turn = next_turn(tx, &prompt);
+    let mut prompt = read_prompt(body, "messages")?;
+    let turn = next_turn(tx, &mut prompt, body);
     let id = tx.new_id("chatcmpl-");
     tx.effect("completion", &id);
     let call = tx.new_id("call_");
@@ -73,8 +73,8 @@ pub(crate) fn create(tx: &mut Tx<'_>, body: &Value) -> OpenAiResult {
 
 /// The older call, which has one prompt and no tools. Old nodes of n8n still make it.
 pub(crate) fn complete(tx: &mut Tx<'_>, body: &Value) -> OpenAiResult {
-    let prompt = read_prompt(body, "prompt")?;
-    let text = match next_turn(tx, &prompt) {
+    let mut prompt = read_prompt(body, "prompt")?;
+    let text = match next_turn(tx, &mut prompt, body) {
         Turn::Answer(text) => text,
         Turn::Call { arguments, .. } => arguments.to_string(),
     };

@@ -61,6 +61,7 @@ pub(crate) fn summarize(entry: &Entry) -> Summary {
         advice: details.advice.clone(),
         modelled: entry.arrival.operation != "unrecognized",
         search_lags: details.search_lags,
+        model: details.model_turn.get().cloned(),
         ..Summary::default()
     };
     match transport {

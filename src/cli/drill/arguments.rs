@@ -52,6 +52,12 @@ pub struct Drill {
     /// Never send the event again or rerun the command; only `twins` still sends two at once
     #[arg(long)]
     pub(super) once: bool,
+    /// Do not let the scripted model call a tool again after that tool met a fault
+    #[arg(long)]
+    pub(super) no_model_retry: bool,
+    /// Let the scripted model call only this tool, instead of all that it is offered; repeatable
+    #[arg(long, value_name = "NAME")]
+    pub(super) model_tool: Vec<String>,
     /// Declare a call read-only, idempotent, key-enforced, repeatable or not-retried: 'idempotent=POST api.shop.example/*'; repeatable
     #[arg(long, value_name = "KIND=CALL")]
     pub(super) assume: Vec<Assumption>,

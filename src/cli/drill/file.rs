@@ -126,6 +126,7 @@ impl Drill {
             (source.mends, source.timeout, source.has_own_suite) =
                 (!self.file.no_mending, self.timeout, server.own.is_some());
             source.own_objects = server.seeded.clone();
+            source.model_tools.clone_from(&self.model_tool);
             (source.event, source.headers, source.credentials) =
                 (parsed(&event)?, headers.clone(), credentials.clone());
         }

@@ -231,6 +231,7 @@ pub(super) fn assumptions(outcome: &DrillOutcome) -> Vec<String> {
     harmless
         .into_iter()
         .chain(unread)
+        .chain(outcome.model_assumptions.clone())
         .chain(baseline.assumptions.iter().map(ToString::to_string))
         .collect()
 }

@@ -31,7 +31,7 @@ def cells(after_error, after_rerun):
 def cases(provider, model):
     sent = {provider: {"completion": 2}, "telegram": {"message": 1}}
     for name, step in (("agent", agent(model)), ("agent-v2", agent(model, version=2.2)), ("parser", agent(model, output=parser))):
-        yield Case(f"{provider}-{name}", [step], sent, 0, cells(1, 2), "duplicate", lose=2)
+        yield Case(f"{provider}-{name}", [step], sent, 0, cells(2, 2), "duplicate", lose=2)
     sent_twice = {provider: {"completion": 3}, "telegram": {"message": 2}}
     again = {"openai/rules/again": {"again": True}}
     yield Case(f"{provider}-calls-again", [agent(model)], sent_twice, 1, cells(2, 2), "duplicate", lose=2, seeds=again)
@@ -47,7 +47,7 @@ CASES = [
         [agent(anthropic(options={"streaming": True}))],
         effects={"anthropic": {"completion": 2}, "telegram": {"message": 1}},
         duplicates=0,
-        cells=cells(1, 2),
+        cells=cells(2, 2),
         verdict="duplicate",
         lose=2,
     ),

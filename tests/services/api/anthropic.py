@@ -3,7 +3,7 @@ import json
 from harness import same
 from messages import GET, POST
 
-SCHEMA = {"type": "object", "properties": {"to": {"type": "string"}, "count": {"type": "integer"}}}
+SCHEMA = {"type": "object", "properties": {"to": {"type": "string"}, "count": {"type": "integer"}}, "required": ["to", "count"]}
 EXAMPLE = {"to": "someone@example.com", "count": 1}
 TOOLS = [{"name": "find", "input_schema": SCHEMA}, {"name": "send", "input_schema": SCHEMA}]
 HOSTED = {"type": "web_search_20250305", "name": "web_search"}

@@ -3,7 +3,7 @@ import json
 from harness import same
 from messages import POST
 
-SCHEMA = {"type": "OBJECT", "properties": {"to": {"type": "STRING"}, "count": {"type": "INTEGER"}}}
+SCHEMA = {"type": "OBJECT", "properties": {"to": {"type": "STRING"}, "count": {"type": "INTEGER"}}, "required": ["to", "count"]}
 EXAMPLE = {"to": "someone@example.com", "count": 1}
 FIND, SEND = ({"name": name, "parameters": SCHEMA} for name in ("find", "send"))
 TOOLS = [{"googleSearch": {}}, {"functionDeclarations": [FIND, SEND]}]

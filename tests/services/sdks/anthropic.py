@@ -2,7 +2,7 @@ import anthropic
 import openai
 import pydantic
 
-TOOL = {"name": "send", "input_schema": {"type": "object", "properties": {"to": {"type": "string"}}}}
+TOOL = {"name": "send", "input_schema": {"type": "object", "properties": {"to": {"type": "string"}}, "required": ["to"]}}
 ARGUMENTS = {"to": "someone@example.com"}
 
 
