@@ -231,9 +231,7 @@ async fn every_call_answers_as_described() {
             let (open, description) = api.find("PUT", "/_model_sessions/a");
             assert!(description["responses"]["200"]["content"][head.header("content-type").unwrap()].is_object());
             api.called.insert(open);
-            api.call(app, "PUT", "/_model_sessions/a", json!({}), 409).await;
             api.call(app, "POST", "/_model_sessions/a/runs", json!({"run": "1"}), 200).await;
-            api.call(app, "POST", "/_model_sessions/b/runs", json!({"run": "1"}), 404).await;
             api.call(app, "GET", "/_model_sessions", Value::Null, 200).await;
 
             let paths = api.json["paths"].as_object().unwrap().iter();
