@@ -195,7 +195,7 @@ class Repairs(Verdicts):
         """the model fills the placeholders of both versions of the old HTTP Request Tool, which then get a claim"""
         report, output = self.repaired(REPAIRS / "old-http-tools.json", *WITH_REFUSAL)
         expect("the claims", sorted(change["node"] for change in report["changes"]), ["Book", "Invite"])
-        expect_in("the calls of the original", "/rooms/text/bookings", str(report["before"]["calls"]))
+        expect_in("the calls of the original", "/rooms/text-…/bookings", str(report["before"]["calls"]))
         nodes = {node["name"]: node for node in json.loads(output.read_text())["nodes"]}
         expect("the credential", nodes["Book call"]["credentials"]["httpHeaderAuth"]["name"], "Tables")
 
