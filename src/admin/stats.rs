@@ -47,6 +47,15 @@ pub struct StatsReport {
     pub memory: MemoryUse,
 }
 
+/// The body of `GET /_stats`. [`StatsReport`] is released with public fields, so it can get no further one.
+#[derive(Serialize)]
+struct StatsResponse {
+    #[serde(flatten)]
+    stats: StatsReport,
+    /// How often a TLS handshake failed, by the address that the client wanted to reach, over all scopes.
+    failed_handshakes: BTreeMap<String, u64>,
+}
+
 /// The data that the journal has deleted to stay within its limits.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct TrimmedEntries {
@@ -119,5 +128,12 @@ pub(super) async fn get(
             .unmatched_last
             .fill("(hidden under this host name; see --admin-host)".to_owned());
     }
-    Ok(super::answer(StatusCode::OK, &stats))
+    let failed_handshakes = admin.capacity.failed_handshakes().all().clone();
+    Ok(super::answer(
+        StatusCode::OK,
+        &StatsResponse {
+            stats,
+            failed_handshakes,
+        },
+    ))
 }

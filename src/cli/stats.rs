@@ -137,13 +137,17 @@ pub(super) fn unmatched_requests(answer: &Value) -> Vec<String> {
     [head].into_iter().chain(lines).collect()
 }
 
-/// Returns a line for the hosts that the proxy refused, and one for the scopes refused because there were too many.
+/// Returns a line each for the hosts that the proxy refused, the scopes refused because there were too many, and failed handshakes.
 fn refused(stats: &Value) -> Vec<String> {
     let reasons = [
         ("refused_hosts", "no such host is played; --allow-host lets one through"),
         (
             "refused_scopes",
             "there are too many scopes; `ackdrop reset` makes room",
+        ),
+        (
+            "failed_handshakes",
+            "the TLS handshake failed; the client must trust `ackdrop ca`",
         ),
     ];
     let line = |(field, reason)| {

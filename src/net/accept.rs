@@ -154,14 +154,17 @@ impl ListenerContext {
 
 /// Does the TLS handshake as the server, with a certificate for any name that the client asks for. Returns none if the handshake fails.
 pub(crate) async fn handshake(alpn: &[&[u8]], stream: ClientStream, context: &ServerContext) -> Option<ClientStream> {
-    let local = stream.socket().local_addr().ok()?.ip();
-    handshake_within(
-        context.authority.server_config(alpn, local),
-        stream,
-        HANDSHAKE_TIMEOUT,
-        context,
-    )
-    .await
+    let local = stream.socket().local_addr().ok()?;
+    let config = context.authority.server_config(alpn, local.ip());
+    handshake_within(config, stream, HANDSHAKE_TIMEOUT, Handshake::Direct(local), context).await
+}
+
+/// Where a client wants TLS.
+pub(crate) enum Handshake {
+    /// At a listener with this address.
+    Direct(SocketAddr),
+    /// In a tunnel to this host and port, in which it has sent its first byte.
+    Tunnel(String),
 }
 
 /// Returns the reason of a failed handshake. The most common one has an obscure name.
@@ -180,6 +183,7 @@ pub(crate) async fn handshake_within(
     config: Arc<rustls::ServerConfig>,
     stream: ClientStream,
     time_limit: Duration,
+    place: Handshake,
     context: &ServerContext,
 ) -> Option<ClientStream> {
     let acceptor = TlsAcceptor::from(config);
@@ -187,20 +191,25 @@ pub(crate) async fn handshake_within(
         () = context.pipeline.stop.cancelled() => return None,
         result = tokio::time::timeout(time_limit, acceptor.accept(stream.for_handshake())) => result,
     };
-    match result {
+    let (reason, has_left) = match result {
         Ok(Ok(mut tls)) => {
             tls.get_mut().0.end_handshake();
-            Some(ClientStream::Tls(Box::new(tls)))
+            return Some(ClientStream::Tls(Box::new(tls)));
         }
-        Ok(Err(error)) => {
-            tracing::info!("a TLS handshake failed: {}", explained(&error));
-            None
-        }
-        Err(_) => {
-            tracing::info!("a TLS handshake failed: the client said nothing, as a mail client without TLS does");
-            None
-        }
+        Ok(Err(error)) => (explained(&error), error.kind() != io::ErrorKind::InvalidData),
+        Err(_) => (
+            "the client said nothing, as a mail client without TLS does".to_owned(),
+            false,
+        ),
+    };
+    tracing::info!("a TLS handshake failed: {reason}");
+    match place {
+        // A health check connects and leaves.
+        Handshake::Direct(_) if has_left => {}
+        Handshake::Direct(address) => context.capacity.failed_handshakes().count(&address.to_string()),
+        Handshake::Tunnel(address) => context.capacity.failed_handshakes().count(&address),
     }
+    None
 }
 
 /// Logs that a client began TLS on a port without it.

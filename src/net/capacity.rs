@@ -26,7 +26,7 @@ use super::http::{HttpConnection, RequestBody, ResponseResult, own};
 use super::smtp::reply::SmtpReply;
 use super::socket::Socket;
 use super::stream::ClientStream;
-use crate::ledger::Peer;
+use crate::ledger::{NameCounts, Peer};
 
 /// How many connections are handled at once after the descriptors have run out.
 const SPARE_DESCRIPTORS: usize = 32;
@@ -35,7 +35,7 @@ pub(crate) const OVER_LIMIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a client beyond the limit may send nothing before it is refused, if its protocol lets the client speak first.
 const FIRST_BYTE_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// The number of connections that may be open, and the counts of refused ones; clones share it.
+/// The number of connections that may be open, and the counts of those that were never served; clones share it.
 #[derive(Clone, Debug)]
 pub struct Capacity(Arc<Shared>);
 
@@ -47,6 +47,7 @@ struct Shared {
     /// An open descriptor for each free permit of `spare_permits`. One is closed when a connection needs a descriptor and none is left.
     spare_descriptors: Mutex<Vec<UnixDatagram>>,
     refused: Mutex<BTreeMap<Arc<str>, u64>>,
+    failed_handshakes: Mutex<NameCounts>,
 }
 
 /// The resource that has run out.
@@ -83,6 +84,7 @@ impl Capacity {
             spare_permits: Arc::new(Semaphore::new(SPARE_DESCRIPTORS)),
             spare_descriptors: Mutex::default(),
             refused: Mutex::default(),
+            failed_handshakes: Mutex::default(),
         }));
         capacity.refill(SPARE_DESCRIPTORS);
         capacity
@@ -100,9 +102,15 @@ impl Capacity {
         self.counts().clone()
     }
 
-    /// Clears the counts of refused connections.
+    /// Locks the counts of failed TLS handshakes, by the address that the client wanted to reach.
+    pub(crate) fn failed_handshakes(&self) -> MutexGuard<'_, NameCounts> {
+        self.0.failed_handshakes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Clears the counts of refused connections and failed handshakes.
     pub fn reset(&self) {
         self.counts().clear();
+        self.failed_handshakes().forget(None);
     }
 
     /// Waits for the next connection of a listener. Returns none if accepting it failed.

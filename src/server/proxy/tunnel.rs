@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::HostAndPort;
 use crate::ledger::Peer;
-use crate::net::accept::{HANDSHAKE_TIMEOUT, HTTP_1_ALPN, handshake_within};
+use crate::net::accept::{HANDSHAKE_TIMEOUT, HTTP_1_ALPN, Handshake, handshake_within};
 use crate::net::socket::Socket;
 use crate::net::stream::ClientStream;
 use crate::net::tls;
@@ -71,7 +71,8 @@ async fn serve(
                 () = wait_before_handshake(shared.mocks.tunnel_delay) => {}
             }
             let config = shared.authority.server_config_for(HTTP_1_ALPN, &target.host);
-            match handshake_within(config, stream, time_limit, &shared.context).await {
+            let place = Handshake::Tunnel(target.to_string());
+            match handshake_within(config, stream, time_limit, place, &shared.context).await {
                 Some(stream) => stream,
                 None => return,
             }
