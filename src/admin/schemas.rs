@@ -37,7 +37,7 @@ pub(super) const STATS: Type = object!("Stats" {
     generation: Count, since: Time, providers: Map(&PROVIDER_COUNTS), total: COUNTS, effects: Map(&Count),
     faults: object! { armed: Count, fired: Count },
     unmatched: Count, unmatched_last: TEXTS,
-    refused_hosts: Map(&Count), refused_connections: Map(&Count), refused_scopes: Map(&Count),
+    refused_hosts: Map(&Count), refused_connections: Map(&Count), refused_scopes: Map(&Count), failed_handshakes: Map(&Count),
     journal_trimmed: object! { entries: Count, bodies: Count, headers: Count },
     memory: object! { limit: OrNull(&Count), used: Count, evicted: Count, refused: Count },
 });
@@ -180,7 +180,7 @@ pub(super) const DRILL: Type = object!("Drill" {
         calls: List(&object! { call: Count, operation: Text, name: Text, normal: Count, endpoint: Text }),
         cells: List(&object! {
             call: OrNull(&Count), fault: Text, count: OrNull(&Count), counts: List(&Count), note: Text, failed: Flag, unsteady: Flag,
-            again: OrNull(&Text), repeat: Text, verdict: VERDICT, review: Flag, extras: TEXTS,
+            tried: Flag, again: OrNull(&Text), repeat: Text, verdict: VERDICT, review: Flag, extras: TEXTS,
         }),
         reasons: List(&object! { call: Count, why: Text, change: Text }),
     }),

@@ -2,9 +2,13 @@
 
 use super::assumption::{Assumed, Assumption};
 use super::cause::Cause;
-use super::outcome::{DrillOutcome, ScenarioResult};
+use super::failed_job::has_failed_again;
+use super::names::and;
+use super::outcome::DrillOutcome;
 use super::repeat::quoted;
+use super::run::TryReason;
 use super::scenario::{Injection, Point, Redelivery, Scenario};
+use super::scenario_result::ScenarioResult;
 use super::state::Effect;
 use super::verdict::{Duplicate, Loss};
 use crate::ledger::summary::Transport;
@@ -88,6 +92,7 @@ pub(super) fn for_duplicate(
         Cause::ModelRetry => {
             format!("Let the tool claim the {event} in a database first, and do nothing if it is called again; {tell}.")
         }
+        Cause::Race => "Runs share state, such as an outbox. Let each run claim its rows in one atomic step, and send only those that it has won.".to_owned(),
         Cause::Retry if let Some(own) = &own => own.clone(),
         _ if is_sql && effect.change.kind == "row" => {
             format!(
@@ -118,6 +123,7 @@ pub(super) fn for_duplicate(
             };
             format!("This service accepts duplicates. Do not retry{hint} once the request may have arrived: {tell}.")
         }
+        Cause::Resend => "Record each call that has succeeded, and do not send it again when another call fails.".to_owned(),
         Cause::Sweeper => "The sweeper cannot know whether it was done. Let it hand such a job to a person.".to_owned(),
         Cause::Unguarded => own
             .iter()
@@ -169,17 +175,27 @@ fn by_node(outcome: &DrillOutcome, cause: Cause, duplicate: &Duplicate, failed: 
 /// Returns the part of a guard that is missing, as the scenarios that pass show it.
 fn guard(outcome: &DrillOutcome, failed: &[&ScenarioResult]) -> String {
     let event = &outcome.event;
+    let duplicates = failed.iter().flat_map(|result| &result.judgement.duplicates);
+    let calls: Vec<_> = duplicates.filter_map(|duplicate| duplicate.call).collect();
     let passes = |wanted: &dyn Fn(Redelivery) -> bool| {
-        let is_wanted = |result: &ScenarioResult| {
-            result.name.scenario.point == Point::Event && wanted(result.name.scenario.redelivery)
-        };
-        outcome.results.iter().any(is_wanted) && !failed.iter().any(|result| is_wanted(result))
+        outcome.results.iter().any(|result| {
+            let (scenario, judgement) = (result.name.scenario, &result.judgement);
+            let is_wanted = scenario.point == Point::Event && wanted(scenario.redelivery);
+            let has_failed = failed.iter().any(|other| other.name == result.name);
+            is_wanted
+                && !has_failed
+                && judgement.doubt.is_none()
+                && calls.iter().any(|call| judgement.counts[*call] == 1)
+        })
     };
     let remembers = passes(&|redelivery| matches!(redelivery, Redelivery::Always(_)));
     let excludes = passes(&|redelivery| redelivery == Redelivery::Concurrent);
-    let only_lease = failed
-        .iter()
-        .all(|result| result.name.scenario.redelivery == Redelivery::WhileHeld);
+    // A claim was seen if it turned away a twin, or an earlier redelivery of the same run.
+    let has_expired = |result: &&ScenarioResult| {
+        let redeliveries = result.run.tries.iter().filter(|one| one.reason == TryReason::WhileHeld);
+        result.name.scenario.redelivery == Redelivery::WhileHeld && (excludes || redeliveries.count() > 1)
+    };
+    let only_lease = failed.iter().all(has_expired);
     let review = "Hand a claim that was never finished to a person.";
     match (remembers, excludes) {
         _ if only_lease => {
@@ -219,6 +235,7 @@ pub(super) fn for_loss(outcome: &DrillOutcome, result: &ScenarioResult, loss: Lo
             fix: "Send the same parameters on every try: no timestamp, no random value, no try counter.".to_owned(),
             assume: None,
         },
+        Loss::LaterEvents(call) => for_blockage(outcome, result, call),
         Loss::Silent => {
             let has_failed = result.run.tries.len() > 1
                 && result
@@ -226,6 +243,10 @@ pub(super) fn for_loss(outcome: &DrillOutcome, result: &ScenarioResult, loss: Lo
                     .first_end()
                     .is_some_and(|end| end.kind != super::trigger_end::EndKind::Success);
             let (how, fix) = match has_failed || result.run.killed_after.is_some() {
+                _ if outcome.baseline.is_async && has_failed_again(result.name, &result.run) => (
+                    "the job's retries fail too, and the drill saw no alert",
+                    "Alert a person when a job has used up its tries. If it is retried later, shorten that delay for the drill.".to_owned(),
+                ),
                 true => (
                     "the next run skips it and reports success",
                     format!(
@@ -254,6 +275,28 @@ pub(super) fn for_loss(outcome: &DrillOutcome, result: &ScenarioResult, loss: Lo
                 assume: None,
             }
         }
+    }
+}
+
+fn for_blockage(outcome: &DrillOutcome, result: &ScenarioResult, call: usize) -> Advice {
+    let (story, name) = (outcome.story(result.name), outcome.names[call].phrase());
+    let mut why = format!(
+        "After {} ({story}), a new {} without any fault never got {name}.",
+        result.name, outcome.event
+    );
+    let others = result.blockage.iter().flat_map(|blockage| &blockage.other_suspects);
+    let others: Vec<_> = others.map(ToString::to_string).collect();
+    if !others.is_empty() {
+        why += &format!(
+            " The cause may also be among {}; --jobs 1 or --only narrows it down.",
+            and(&others)
+        );
+    }
+    Advice {
+        title: "Later events no longer get through".to_owned(),
+        why,
+        fix: "Look for what the failed run has left behind, such as a lock. Let it end with its process or expire, and clear it before the next drill.".to_owned(),
+        assume: None,
     }
 }
 

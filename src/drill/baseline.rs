@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::assumption::Assumption;
 use super::request::Request;
-use super::run::Run;
+use super::run::{Run, TryReason};
 use super::signature::{Signature, TargetPattern, masked, pair, without_run};
 use super::state::{self, Effect, KEY_FIELD, request_signature};
 use crate::ledger::Outcome;
@@ -29,6 +29,10 @@ pub(super) struct Baseline {
     pub(super) unsteady: Vec<(Effect, bool)>,
     /// Whether calls go on after the trigger has ended, as behind a queue.
     pub(super) is_async: bool,
+    /// Whether the user has named a sweeper, of which the drill sees only the calls.
+    pub(super) has_named_sweeper: bool,
+    /// Whether a sweeper may put off a failed job until some later time.
+    pub(super) may_delay_retries: bool,
     /// Whether every call shows its run.
     pub(super) is_marked: bool,
     pub(super) assumptions: Vec<Assumption>,
@@ -229,6 +233,16 @@ impl Baseline {
     /// Iterates over the calls of a group.
     pub(super) fn group(&self, group: usize) -> impl Iterator<Item = usize> + Clone {
         (0..self.calls.len()).filter(move |call| self.calls[*call].group == group)
+    }
+
+    /// Returns whether the sweeper makes a call even without a fault, as for a row of an outbox.
+    pub(super) fn is_swept(&self, call: usize) -> bool {
+        self.run.reason_of(self.calls[call].request.id) == TryReason::Sweep
+    }
+
+    /// Returns whether a request of a run is a try of this call.
+    pub(super) fn is_try_of(&self, call: usize, request: &Request, run: &str) -> bool {
+        self.nearest(request, run).contains(&self.calls[call].position)
     }
 
     /// Returns whether repeating a call is harmless, whenever that happens.

@@ -1,10 +1,12 @@
 //! Why something happened twice, read from the evidence of one run.
 
 use super::model;
-use super::outcome::{DrillOutcome, ScenarioResult};
+use super::names::times;
+use super::outcome::DrillOutcome;
 use super::request::Request;
 use super::run::TryReason;
 use super::scenario::{Injection, Redelivery, ScenarioName};
+use super::scenario_result::ScenarioResult;
 use super::verdict::Duplicate;
 
 /// The cause of a duplicate. Scenarios with one cause have one fix.
@@ -24,7 +26,11 @@ pub(super) enum Cause {
     ModelRetry,
     /// The call was retried within one try of the job.
     Retry,
+    /// The call was sent again after another call had failed, and the drill saw no second run.
+    Resend,
     Sweeper,
+    /// It happened beside other events, and not alone.
+    Race,
     /// The job ran again, and nothing kept it from repeating the call.
     Unguarded,
 }
@@ -38,12 +44,14 @@ pub(super) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: 
     let is_killed = run.killed_after.is_some_and(|id| repeat.request.id > id);
     let is_own_fault = match (result.name.faulted_call(), call) {
         // n8n retries a node from its first item, and a sub-workflow from its first node.
-        (Some(_), Some(_)) if outcome.insight.is_some() => scenario.redelivery != Redelivery::WhileHeld,
+        (Some(_), Some(_)) if outcome.insight.is_some() => true,
         (Some(faulted), Some(call)) => faulted == *call || run.failed.contains(&first.request.id),
         _ => false,
     };
     // In an outbox, the schedule makes the first call too.
-    let is_outbox = outcome.insight.is_some() && run.reason_of(first.request.id) == TryReason::Sweep;
+    // The same holds for any sweeper, which without a failure only sends what a second delivery has added.
+    let is_outbox =
+        (outcome.insight.is_some() || run.failed.is_empty()) && run.reason_of(first.request.id) == TryReason::Sweep;
     let is_next_sweep = is_outbox && run.try_number(first.request.id) != run.try_number(repeat.request.id);
     let is_same_try = !is_next_sweep
         && reason == run.reason_of(first.request.id)
@@ -51,6 +59,7 @@ pub(super) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: 
         && !is_killed;
     match () {
         () if result.name == ScenarioName::BASELINE => Cause::InBaseline,
+        () if result.is_race => Cause::Race,
         () if first.request.provider != repeat.request.provider => Cause::Fallback,
         () if model::made_repeat(run, &first.request, &repeat.request) => Cause::ModelRetry,
         () if repeat.enforces_key && (repeat.key().is_none() || first.key().is_none()) => Cause::NoKey,
@@ -60,6 +69,7 @@ pub(super) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: 
         }
         () if reason == TryReason::Sweep && !is_outbox => Cause::Sweeper,
         () if is_same_try && is_own_fault && scenario.fault != Injection::Kill => Cause::Retry,
+        () if is_same_try && !run.failed.is_empty() && !is_outbox => Cause::Resend,
         () => Cause::Unguarded,
     }
 }
@@ -89,8 +99,8 @@ pub(super) fn evidence(outcome: &DrillOutcome, result: &ScenarioResult, duplicat
         "sends"
     };
     let actor = match run.reason_of(repeat.id) {
-        _ if result.name.scenario.redelivery == Redelivery::Concurrent => "the second run",
         TryReason::Sweep => "the sweeper",
+        _ if result.name.scenario.redelivery == Redelivery::Concurrent => "the second run",
         TryReason::NextTick => "the next tick",
         TryReason::ManualRetry => "the retry",
         TryReason::AfterError => "the job fails, and its next run",
@@ -99,6 +109,17 @@ pub(super) fn evidence(outcome: &DrillOutcome, result: &ScenarioResult, duplicat
         TryReason::First => "the workflow",
     };
     let how = match cause {
+        Cause::InBaseline if result.is_unsteady => {
+            return format!("After the scenarios, the workflow sends {it} again for an event without any fault.");
+        }
+        Cause::Race => {
+            let (name, event) = (outcome.name_of(result, duplicate).phrase(), &outcome.event);
+            let count = times(duplicate.count);
+            return format!(
+                "While other events were under way, {name} was sent {count} for one {event}, in {}. In a second run alone, that did not happen.",
+                result.name
+            );
+        }
         Cause::InBaseline => return format!("Even without a fault, the workflow sends {it} again with equal content."),
         Cause::ModelRetry => return format!("When {story}, the model reads the error and calls its tool again."),
         Cause::NoKey => ", without an idempotency key".to_owned(),

@@ -2,11 +2,9 @@
 
 use std::sync::Arc;
 
-use super::assumption::{Assumed, is_assumed};
 use super::baseline::Baseline;
-use super::compare::Comparison;
 use super::request::Request;
-use super::run::{Run, Trouble, TryReason};
+use super::run::{Run, Trouble};
 use super::scenario::{Injection, Redelivery, ScenarioName};
 use super::state::Effect;
 use super::trigger_end::EndKind;
@@ -46,6 +44,10 @@ pub(super) enum Doubt {
     Blocked(Vec<BlockedCall>),
     /// The drill was stopped while it still watched or confirmed.
     Stopped,
+    /// The TLS handshakes for this address failed, so its calls never arrived.
+    Handshake(String),
+    /// This error ended the drill after it had seen a duplicate.
+    Aborted(String),
     /// The drill could not run.
     Error(String),
 }
@@ -102,7 +104,7 @@ pub(super) fn disturbance(name: ScenarioName, run: &Run) -> Option<String> {
         .find(|end| end.is_unreachable())
         .filter(|_| run.killed_after.is_none())
     {
-        return Some(format!("The workflow did not start: {}.", end.text));
+        return Some(format!("The workflow did not start: {}.", end.summary()));
     }
     let has_cause =
         !run.failed.is_empty() || name.scenario.redelivery == Redelivery::Concurrent || name.scenario.waits();
@@ -110,44 +112,7 @@ pub(super) fn disturbance(name: ScenarioName, run: &Run) -> Option<String> {
     let error = run
         .first_end()
         .filter(|end| end.kind != EndKind::Success && is_uncaused);
-    error.map(|end| format!("The workflow failed before any fault: {}.", end.text))
-}
-
-/// Returns whether a job behind a queue has shown what it does after its failure: it went on, began again, or handed over to a person.
-pub(super) fn is_back(baseline: &Baseline, name: ScenarioName, run: &Run, comparison: &Comparison) -> bool {
-    let Some(call) = name
-        .faulted_call()
-        .filter(|_| baseline.is_async && !run.failed.is_empty())
-    else {
-        return true;
-    };
-    let failed = &baseline.calls[call].request;
-    let resumes = |request: &Arc<Request>| {
-        let is_own = request.is_work() || request.mentions(&run.id) || request.outcome == Some(Outcome::Accepted);
-        let is_retry = request.is_like(failed) && request.is_work() && !request.wrote();
-        // After a kill, only a new start of the job can call.
-        let is_restart = run.killed_after.is_some() && (request.is_work() || request.mentions(&run.id));
-        request.id > run.failed_after && (is_retry || is_restart || (is_own && baseline.has(request, &run.id)))
-    };
-    let is_final_alert = |extra: &Effect| {
-        let words = extra.signature.words();
-        let has = |wanted: &str| wanted.split(' ').any(|word| words.contains(word));
-        let announces_retry =
-            has("retry retrying retried again attempt") && !has("not no never t manually gave giving");
-        extra.change.category == Category::Message && !announces_retry
-    };
-    // It was retried, and a further retry could repeat only what is harmless to repeat.
-    let is_harmless = run.failed.len() > 1 && (0..=call).all(|earlier| baseline.is_repeatable(earlier));
-    run.requests.iter().any(resumes)
-        || comparison
-            .found
-            .iter()
-            .flatten()
-            .any(|effect| effect.request.id > run.failed_after && effect.adds_up())
-        || comparison.extras.iter().any(is_final_alert)
-        || is_harmless
-        || run.has_try(TryReason::Sweep)
-        || is_assumed(&baseline.assumptions, Assumed::NotRetried, &failed.summary.endpoint)
+    error.map(|end| format!("The workflow failed before any fault: {}.", end.summary()))
 }
 
 /// Returns the doubt that a call to an unknown service raises if only a failure causes it. It may do the failed call's work, or be the alert

@@ -3,11 +3,14 @@
 use super::advice::{Advice, assume_flag, flag};
 use super::assumption::Assumed;
 use super::doubt::Doubt;
+use super::failed_job::{Backlog, backlog};
 use super::names::CallName;
 use super::network;
 use super::options::duration_text;
-use super::outcome::{DrillOutcome, ScenarioResult};
+use super::outcome::DrillOutcome;
+use super::rejections::HANDSHAKE_FIX;
 use super::run::Trouble;
+use super::scenario_result::ScenarioResult;
 use super::unmodelled::UnmodelledCall;
 
 pub(super) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: &Doubt) -> Advice {
@@ -26,6 +29,17 @@ pub(super) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: 
     let steady = "Make each run do the same, and drill again.";
     match doubt {
         Doubt::Error(text) => advice("The drill could not run", text.clone(), ""),
+        Doubt::Aborted(text) => advice("The drill could not finish", text.clone(), ""),
+        Doubt::Handshake(address) => Advice {
+            assume: Some(flag(Assumed::ReadOnly, address.clone())),
+            ..advice(
+                "A TLS handshake with ackdrop failed",
+                format!(
+                    "Even without a fault, the calls to {address} never arrive. What they would do was not drilled."
+                ),
+                HANDSHAKE_FIX,
+            )
+        },
         Doubt::NotFired => advice(
             "A fault never fired",
             format!("In {}, the workflow did not make the call.", result.name),
@@ -56,16 +70,26 @@ pub(super) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: 
             "Check that --worker-kill kills the worker at once (kill -9), and that --worker-start starts it.",
         ),
         Doubt::NotBack => {
-            let timer = match result.run.killed_after {
-                Some(_) => "visibility timeout, lock duration or activity timeout",
-                None => "retry delay",
-            };
-            let quiet = duration_text(outcome.quiet.unwrap_or_default());
-            let why = format!(
-                "When {story}, the job makes no further call within {quiet}. A later retry may repeat its work."
-            );
-            let fix = format!("Shorten the queue's {timer} for the drill, or raise --quiet.");
             let call = result.name.faulted_call().unwrap_or_default();
+            let (silence, timer) = match (backlog(&outcome.baseline, &result.run, call), result.run.killed_after) {
+                (Some(Backlog::Outbox), _) => ("no sweep takes up the failed job".to_owned(), "outbox's retry delay"),
+                (Some(Backlog::Sweeper), _) => (
+                    "no sweep takes up the failed job".to_owned(),
+                    "sweeper's retry delay or age limit",
+                ),
+                (_, killed) => (
+                    format!(
+                        "the job makes no further call within {}",
+                        duration_text(outcome.quiet.unwrap_or_default())
+                    ),
+                    match killed {
+                        Some(_) => "queue's visibility timeout, lock duration or activity timeout",
+                        None => "queue's retry delay",
+                    },
+                ),
+            };
+            let why = format!("When {story}, {silence}. A later retry may repeat its work.");
+            let fix = format!("Shorten the {timer} for the drill, or raise --quiet.");
             declared(
                 Assumed::NotRetried,
                 call,

@@ -2,21 +2,20 @@
 
 mod crash;
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
 use http::Method;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::baseline::Baseline;
 use super::doubt::Doubt;
 use super::error::DrillError;
 use super::faulting::{Demand, FaultDriver};
 use super::process::ProcessTree;
-use super::rejections::Rejections;
 use super::request::Request;
 use super::run::{Run, Trouble, Try, TryReason};
 use super::scenario::{Redelivery, ScenarioName};
@@ -96,6 +95,7 @@ pub(super) fn execute<'s>(
             run: Run {
                 id,
                 fired: name.call.is_none(),
+                began: Some(Instant::now().into_std()),
                 ..Run::default()
             },
             faults: FaultDriver::new(session, baseline, name, index, pace.hold_limit),
@@ -107,14 +107,7 @@ pub(super) fn execute<'s>(
             known_wait: None,
         };
         let result = execution.perform().await;
-        if session.resets() {
-            let rejected = Rejections::read(session.options).await?;
-            session
-                .rejections
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .add(&rejected);
-        }
+        session.keep_rejections().await?;
         execution.finish(result).await
     })
 }
@@ -168,10 +161,8 @@ impl Execution<'_> {
             return self.settle(true).await;
         }
         self.redeliver().await?;
-        if self.faults.release_all("answer").await? {
-            self.session.recorder.lock().touch(self.index);
-        }
         self.sweep().await?;
+        self.land_late_commit().await?;
         if options.insight().is_some_and(|insight| insight.ticks()) && !options.once {
             self.settle(false).await?;
             self.start(TryReason::NextTick);
@@ -202,22 +193,55 @@ impl Execution<'_> {
         self.settle(false).await
     }
 
+    /// Runs the sweeper twice, if there is one. A late commit lands as soon as a sweep has looked for it.
     async fn sweep(&mut self) -> Result<(), Interruption> {
         let options = self.session.options;
         let has_own = options
             .insight()
             .is_some_and(|insight| insight.sweepers().next().is_some());
-        for _ in 0..if options.sweep.is_some() || has_own { 2 } else { 0 } {
+        if options.sweep.is_none() && !has_own {
+            return Ok(());
+        }
+        for is_last in [false, true] {
             if has_own {
                 self.settle(false).await?;
             }
+            if is_last {
+                self.wait_for_retry_delay().await;
+            }
+            let follows_failure = !self.run.failed.is_empty();
+            let before = self.session.recorder.lock().last_id();
             self.start(TryReason::Sweep);
             self.settle(false).await?;
-            let end = self.run.tries.last().and_then(|sweep| sweep.end.as_ref());
-            if let Some(end) = end.filter(|end| end.kind == EndKind::NotStarted) {
+            let end = self.run.tries.iter().rfind(|one| one.reason == TryReason::Sweep);
+            if let Some(end) = end
+                .and_then(|sweep| sweep.end.as_ref())
+                .filter(|end| end.kind == EndKind::NotStarted)
+            {
                 let text = format!("the sweeper did not start: {}", end.text);
                 return Err(Interruption::Error(DrillError::Workflow(text)));
             }
+            self.faults.end_outage(&self.run);
+            if follows_failure && self.run.requests.last().is_some_and(|last| last.id > before) {
+                self.land_late_commit().await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives a failed job the quiet time to become due. If calls show their run, the sweeps of later runs take it up without this wait.
+    async fn wait_for_retry_delay(&mut self) {
+        let is_needed = self.pace.is_patient || !self.baseline.is_marked || self.session.resets();
+        if is_needed && judge(self.baseline, self.name, &self.run).doubt == Some(Doubt::NotBack) {
+            let due = self.session.recorder.lock().last_event(self.index) + self.pace.quiet;
+            self.session.options.stop.run_until_cancelled(sleep_until(due)).await;
+        }
+    }
+
+    async fn land_late_commit(&mut self) -> Result<(), Interruption> {
+        if self.faults.release_all("answer").await? {
+            self.session.recorder.lock().touch(self.index);
+            self.settle(false).await?;
         }
         Ok(())
     }
@@ -230,6 +254,7 @@ impl Execution<'_> {
             self.run.has_detached_failure = insight.has_detached_failure(&self.run.id);
         }
         self.run.left_processes = !self.trees.is_empty();
+        self.run.ended = Some(Instant::now().into_std());
         self.session.keep_until_end(self.trees);
         let disarmed = self.faults.disarm().await;
         let mut record = self.session.recorder.lock();
@@ -275,6 +300,7 @@ impl Execution<'_> {
             reason,
             after,
             end: None,
+            ended_after: None,
         });
         self.running.push(end.map(move |end| (index, end)).boxed());
         self.trees.extend(tree);
@@ -332,6 +358,7 @@ impl Execution<'_> {
         }
         record.touch(self.index);
         self.run.tries[index].end = Some(end);
+        self.run.tries[index].ended_after = Some(record.last_id());
         Ok(())
     }
 

@@ -12,7 +12,7 @@ use super::injector::{Injector, hold_rules};
 use super::options::HOLD_LIMIT;
 use super::recorder::Hold;
 use super::request::Request;
-use super::run::Run;
+use super::run::{Run, TryReason};
 use super::scenario::{Injection, Redelivery, ScenarioName};
 use super::session::Session;
 use crate::client::ClientError;
@@ -58,8 +58,8 @@ struct HeldRequest {
     nearest: Vec<usize>,
     since: Instant,
     limit: Duration,
-    /// Whether its client has disconnected.
-    is_abandoned: bool,
+    /// When its client disconnected.
+    abandoned: Option<Instant>,
 }
 
 impl<'s> FaultDriver<'s> {
@@ -129,7 +129,7 @@ impl<'s> FaultDriver<'s> {
     pub(super) fn is_parked(&self, request: u64) -> bool {
         self.held
             .iter()
-            .any(|held| held.request.id == request && held.is_abandoned)
+            .any(|held| held.request.id == request && held.abandoned.is_some())
     }
 
     /// Lets all held requests go on. Returns whether there were any.
@@ -233,7 +233,7 @@ impl<'s> FaultDriver<'s> {
             request: hold.request,
             since: Instant::now(),
             limit,
-            is_abandoned: false,
+            abandoned: None,
         });
     }
 
@@ -245,13 +245,18 @@ impl<'s> FaultDriver<'s> {
         let mut demand = None;
         for mut held in std::mem::take(&mut self.held) {
             let id = held.request.id;
-            if !held.is_abandoned && self.session.recorder.lock().is_abandoned(id) {
+            if held.abandoned.is_none() && self.session.recorder.lock().is_abandoned(id) {
                 self.note_failure(run, id);
                 // A late commit now waits for the end of the retries. The limit is for clients that retry until it has landed.
-                (held.is_abandoned, held.since, held.limit) = (true, Instant::now(), held.limit.max(HOLD_LIMIT));
+                let now = Instant::now();
+                (held.abandoned, held.since, held.limit) = (Some(now), now, held.limit.max(HOLD_LIMIT));
             }
-            if held.is_abandoned && fault != Injection::CommitLate {
+            let is_abandoned = held.abandoned.is_some();
+            if is_abandoned && fault != Injection::CommitLate {
                 continue;
+            }
+            if held.abandoned.is_some_and(|since| self.awaits_retry(run, since)) {
+                held.since = Instant::now();
             }
             let is_late = held.since.elapsed() >= held.limit;
             let is_due = match fault {
@@ -262,13 +267,15 @@ impl<'s> FaultDriver<'s> {
             };
             if is_late || is_due {
                 let is_released = self.release(&held.hold, Value::Null).await?;
-                if !is_released && !held.is_abandoned && held.since.elapsed() < held.limit + HOLD_LIMIT {
+                if !is_released && !is_abandoned && held.since.elapsed() < held.limit + HOLD_LIMIT {
                     // Its client has just left, and the event that says so is on its way.
                     self.held.push(held);
                     continue;
                 }
                 self.missed_alignments += u32::from(is_late);
-                run.client_waited |= is_late && !held.is_abandoned && fault != Injection::Align;
+                run.client_waited |= is_late && !is_abandoned && fault != Injection::Align;
+                run.landed_before_sweep |=
+                    is_abandoned && self.session.options.sweep.is_some() && !run.has_try(TryReason::Sweep);
                 continue;
             }
             let next = REDELIVERIES
@@ -281,6 +288,20 @@ impl<'s> FaultDriver<'s> {
             self.held.push(held);
         }
         Ok(demand)
+    }
+
+    /// Returns whether the job has made no call since its failure or its latest start, so that a late commit would land too early.
+    /// Half of the run's time limit ends this wait, because the job may itself wait for the commit.
+    fn awaits_retry(&self, run: &Run, abandoned: Instant) -> bool {
+        let start = run.tries.last().map_or(0, |one| one.after).max(run.failed_after);
+        let last = self
+            .session
+            .recorder
+            .lock()
+            .requests(self.run)
+            .next_back()
+            .map(|request| request.id);
+        last <= Some(start) && abandoned.elapsed() < self.session.options.timeout / 2
     }
 
     /// Returns whether a held request has come again, and if wanted, with an effect.

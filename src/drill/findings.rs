@@ -6,9 +6,11 @@ use super::advice::{self, Advice, capitalized};
 use super::cause::{Cause, cause, evidence};
 use super::doubt::Doubt;
 use super::doubt_advice;
-use super::names::{CallName, and, distinct, times};
-use super::outcome::{DrillOutcome, ScenarioResult};
+use super::names::{and, distinct, times};
+use super::outcome::DrillOutcome;
+use super::run::TryReason;
 use super::scenario::ScenarioName;
+use super::scenario_result::ScenarioResult;
 use super::verdict::{Duplicate, Loss, Verdict};
 use crate::ledger::summary::{Category, Transport};
 
@@ -56,7 +58,7 @@ pub(super) fn findings(outcome: &DrillOutcome) -> Vec<Finding> {
 
 fn keys<'o>(outcome: &DrillOutcome, result: &'o ScenarioResult) -> Vec<(Key, Option<&'o Duplicate>)> {
     let judgement = &result.judgement;
-    let group = |call: usize| first_like(outcome, call);
+    let group = |call: usize| outcome.first_like(call);
     let of_duplicate = |duplicate: &'o Duplicate| {
         let effect = &duplicate.repeat;
         // A webhook, a database row and a call to an unknown service each have one fix, whatever repeats them.
@@ -65,26 +67,29 @@ fn keys<'o>(outcome: &DrillOutcome, result: &'o ScenarioResult) -> Vec<(Key, Opt
             || !effect.is_modelled()
             || !effect.adds_up();
         let key = match cause(outcome, result, duplicate) {
-            Cause::Retry | Cause::Sweeper | Cause::Unguarded if has_own_fix && outcome.insight.is_none() => {
+            Cause::Retry | Cause::Resend | Cause::Sweeper | Cause::Unguarded
+                if has_own_fix && outcome.insight.is_none() =>
+            {
                 Key::Duplicate(Cause::Retry, duplicate.call.map(group))
             }
-            Cause::Unguarded => Key::Duplicate(Cause::Unguarded, None),
+            cause @ (Cause::Unguarded | Cause::Resend | Cause::Race) => Key::Duplicate(cause, None),
             cause => Key::Duplicate(cause, duplicate.call.map(group)),
         };
         (key, Some(duplicate))
     };
-    match (&judgement.doubt, judgement.loss) {
-        _ if !judgement.duplicates.is_empty() => judgement.duplicates.iter().map(of_duplicate).collect(),
-        (Some(doubt), _) => {
-            let is_killed = *doubt == Doubt::NotBack && result.run.killed_after.is_some();
-            vec![(
-                Key::Doubt(discriminant(doubt), doubt.call().map(group), is_killed),
-                None,
-            )]
-        }
-        (None, Some(loss)) => vec![(Key::Loss(discriminant(&loss)), None)],
-        (None, None) => Vec::new(),
+    let mut keys: Vec<_> = judgement.duplicates.iter().map(of_duplicate).collect();
+    if let Some(doubt) = judgement.doubt.as_ref().filter(|_| keys.is_empty()) {
+        let is_killed = *doubt == Doubt::NotBack && result.run.killed_after.is_some();
+        keys.push((
+            Key::Doubt(discriminant(doubt), doubt.call().map(group), is_killed),
+            None,
+        ));
     }
+    // What a run does to later events is a finding, whatever it does to its own.
+    if let Some(loss) = judgement.loss.filter(|_| keys.is_empty() || result.blockage.is_some()) {
+        keys.push((Key::Loss(discriminant(&loss)), None));
+    }
+    keys
 }
 
 fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Finding {
@@ -107,16 +112,23 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
                     .iter()
                     .filter_map(|(result, duplicate)| Some((*result, (*duplicate)?)))
             };
-            let names = distinct(duplicates().map(|(result, duplicate)| name_of(outcome, result, duplicate).phrase()));
+            let names = distinct(duplicates().map(|(result, duplicate)| outcome.name_of(result, duplicate).phrase()));
             let most = duplicates()
                 .map(|(_, duplicate)| duplicate.count)
                 .max()
                 .unwrap_or_default();
+            let is_second_run =
+                cause == Cause::Unguarded && example.run.reason_of(duplicate.repeat.request.id) != TryReason::Sweep;
             let title = match cause {
-                Cause::Unguarded => format!("A second run repeats {}", and(&names)),
+                Cause::Race => format!("A race between events repeats {}", and(&names)),
+                _ if is_second_run => format!("A second run repeats {}", and(&names)),
                 _ => format!("{} can happen {}", capitalized(&and(&names)), times(most)),
             };
-            let why = evidence(outcome, example, duplicate);
+            let mut why = evidence(outcome, example, duplicate);
+            // The headline has the highest count, so a finding must say where that was seen.
+            if let Some((worst, _)) = duplicates().find(|(_, duplicate)| duplicate.count == most && most > 2) {
+                why += &format!(" In {}, it happens {}.", worst.name, times(most));
+            }
             (
                 duplicates().filter_map(|(_, duplicate)| duplicate.call).collect(),
                 Advice {
@@ -127,10 +139,11 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
                 },
             )
         }
-        (_, _, Some(doubt), _) => (
+        (Key::Doubt(..), _, Some(doubt), _) => (
             doubt.call().into_iter().collect(),
             doubt_advice::for_doubt(outcome, example, doubt),
         ),
+        (.., Some(loss @ Loss::LaterEvents(call))) => (vec![call], advice::for_loss(outcome, example, loss)),
         (.., loss) => {
             let missing = cases
                 .iter()
@@ -148,33 +161,14 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
         .map(|call| outcome.baseline.main_effect(*call).change.category);
     let own = duplicate.map(|duplicate| duplicate.first.change.category);
     Finding {
-        verdict: example.verdict(),
+        verdict: match key {
+            Key::Duplicate(..) => Verdict::Duplicate,
+            Key::Doubt(..) => Verdict::Inconclusive,
+            Key::Loss(_) => Verdict::Lost,
+        },
         category: categories.chain(own).min().unwrap_or_default(),
         calls,
         advice,
         scenarios,
-    }
-}
-
-/// Returns the call that stands for another in a finding: the first of its node, operation and kind of effect, or of its group.
-fn first_like(outcome: &DrillOutcome, call: usize) -> usize {
-    let (calls, node) = (&outcome.baseline.calls, outcome.names[call].node());
-    let is_same = |other: &usize| {
-        let [own, theirs] = [call, *other].map(|call| &outcome.baseline.main_effect(call).class);
-        node.is_some()
-            && outcome.names[*other].node() == node
-            && calls[*other].request.is_like(&calls[call].request)
-            && own == theirs
-    };
-    (0..=call).find(is_same).unwrap_or(calls[call].group)
-}
-
-/// Names what exists too often.
-pub(super) fn name_of(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> CallName {
-    match duplicate.call {
-        Some(call) if outcome.baseline.main_effect(call).class == duplicate.first.class => {
-            outcome.names[first_like(outcome, call)].clone()
-        }
-        _ => CallName::of_effect(&duplicate.first, &result.run.id),
     }
 }

@@ -5,9 +5,10 @@
 //!
 //! - What was observed: `request`, `trigger_end` and `run`. What to try: `scenario`, `assumption`, `options`, `plan` and `by_node` (for n8n).
 //! - The verdict, in pure functions: `signature` (how alike two things are), `state` (what exists after a run), `neighbours` (other
-//!   clients' calls), `baseline`, `compare`, `doubt`, `recalculation` (an update that adds), `unmodelled` (what a mock did not
-//!   understand), `model` (what an agent's model did), `verdict` and `baseline_verdict`.
-//! - Its words: `names`, `repeat` (commands to paste), `network` (blocked calls), `outcome`, `cause`, `advice`, `doubt_advice`,
+//!   clients' calls), `baseline`, `compare`, `doubt`, `failed_job` (whether a retry may still come), `recalculation` (an update that adds),
+//!   `unmodelled` (what a mock did not understand), `model` (what an agent's model did), `verdict`, `scenario_result` and `baseline_verdict`.
+//!   Across runs: `reruns` and `closing`.
+//! - Its words: `names`, `call_names`, `repeat` (commands to paste), `network` (blocked calls), `outcome`, `cause`, `advice`, `doubt_advice`,
 //!   `findings`, `set` (several drills) and `report`.
 //! - One run: `process`, `trigger`, `worker`, `recorder` (follows the server), `rules`, `rejections`, `session`, `injector` (which call gets the
 //!   fault), `faulting` (applies it) and `executor`.
@@ -20,13 +21,16 @@ mod assumption;
 mod baseline;
 mod baseline_verdict;
 mod by_node;
+mod call_names;
 mod cause;
+mod closing;
 mod compare;
 mod deprecated;
 mod doubt;
 mod doubt_advice;
 mod error;
 mod executor;
+mod failed_job;
 mod faulting;
 mod findings;
 mod injector;
@@ -48,14 +52,18 @@ mod repeat;
 mod repeats;
 pub(crate) mod report;
 mod request;
+mod reruns;
 mod rules;
 mod run;
 mod scenario;
+mod scenario_result;
 mod scheduler;
 mod session;
 mod set;
 mod signature;
 mod state;
+#[cfg(test)]
+mod tests;
 mod trigger;
 mod trigger_end;
 mod unmodelled;
@@ -78,7 +86,7 @@ pub(crate) use self::proof::{Differences, DrilledTrigger};
 pub use self::repeat::quoted;
 pub(crate) use self::repeat::{header_argument, quoted_without_secrets};
 pub(crate) use self::repeats::{repeated_writes, silent_failures};
-pub(crate) use self::scenario::ScenarioName;
+pub(crate) use self::scenario::{ScenarioName, scenario_list};
 pub(crate) use self::scheduler::{DrillStep, run};
 pub(crate) use self::set::{DrillSet, Subject};
 pub use self::trigger::Trigger;

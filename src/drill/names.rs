@@ -55,6 +55,7 @@ impl CallName {
                 format!("sent to the webhook \"{}\"", shown(&change.target)),
             ),
             _ if effect.class == "payment" => (kind, "charged".to_owned()),
+            "invoiceitem" => ("invoice item".to_owned(), "billed".to_owned()),
             "refund" => (kind, "refunded".to_owned()),
             "payout_reversal" | "transfer_reversal" => (kind, "reversed".to_owned()),
             "payout" | "transfer" => (kind, "paid out".to_owned()),

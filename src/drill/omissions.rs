@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::outcome::{DrillOutcome, ScenarioResult};
+use super::outcome::DrillOutcome;
 use super::scenario::{Injection, Point, Redelivery, ScenarioName};
+use super::scenario_result::ScenarioResult;
 
 impl DrillOutcome {
     /// Leaves a scenario out if it is pointless, and returns whether it did. For a repair, `drilled` are the nodes of earlier branches.

@@ -59,7 +59,7 @@ pub(crate) struct DrillOptions {
     pub(crate) drilled_nodes: Option<BTreeSet<String>>,
     pub(crate) assumptions: Vec<Assumption>,
     pub(crate) fails_on_lost: bool,
-    /// The flags that name the server and the scope, to repeat a scenario.
+    /// The flags that name the server, its files and the scope, to repeat a scenario.
     pub(crate) flags: String,
     /// Whether the workflow is the demo's, whose flag implies its waits.
     pub(crate) is_demo: bool,
@@ -142,6 +142,14 @@ impl DrillOptions {
     /// Returns whether the sender of the event sends it again after an error.
     pub(super) fn redelivers(&self) -> bool {
         !self.once && self.trigger.reports_errors()
+    }
+
+    /// Returns the flags that choose the scenarios and how many run at once, each with a space after it.
+    pub(super) fn selection(&self) -> String {
+        let only = self.only.iter().map(|name| format!("--only {name} "));
+        let skip = self.skip.iter().map(|name| format!("--skip {name} "));
+        let jobs = (self.jobs != JOBS).then(|| format!("--jobs {} ", self.jobs));
+        only.chain(skip).chain(jobs).collect()
     }
 
     /// Returns the arguments of `ackdrop drill` that repeat a scenario as it was run. A secret becomes a variable.

@@ -8,15 +8,17 @@ use time::macros::format_description;
 
 use super::baseline::Baseline;
 use super::baseline_verdict::judge_baseline;
+use super::call_names::{MAX_SINGLE_CALLS, call_names, tell_apart};
 use super::doubt::Doubt;
 use super::model;
-use super::names::{CallName, shortened};
+use super::names::CallName;
 use super::network::DirectConnections;
 use super::options::DrillOptions;
 use super::run::{Run, TryReason};
 use super::scenario::ScenarioName;
+use super::scenario_result::ScenarioResult;
 use super::trigger::Trigger;
-use super::verdict::{Judgement, Verdict, judge};
+use super::verdict::{Duplicate, Verdict};
 use crate::n8n::{Change, Insight};
 use crate::terminal::printable;
 
@@ -30,6 +32,10 @@ pub(crate) struct DrillOutcome {
     pub(super) names: Vec<CallName>,
     /// The results by call and scenario. The baseline has one only if something is wrong with it.
     pub(super) results: Vec<ScenarioResult>,
+    /// The results whose scenario was run again.
+    pub(super) superseded: Vec<ScenarioResult>,
+    /// The runs without a fault that followed the scenarios, the latest last.
+    pub(super) closing_runs: Vec<ScenarioResult>,
     /// The scenarios that were planned and have not run.
     pub(super) pending: Vec<ScenarioName>,
     /// What was left out, each with the reason.
@@ -42,12 +48,18 @@ pub(crate) struct DrillOutcome {
     pub(super) is_whole: bool,
     /// Whether a run side by side with others ended differently than alone.
     pub(super) shares_state: bool,
+    /// The scenarios whose first run seemed to have a duplicate, because a call of another run counted for it.
+    pub(super) miscounted: Vec<ScenarioName>,
+    /// The addresses for which a TLS handshake failed only after the baseline.
+    pub(super) failed_handshakes: Vec<String>,
     pub(super) fails_on_lost: bool,
     /// How long the drill watched for late calls. None if nothing could call once the command's processes had ended.
     pub(super) quiet: Option<Duration>,
     pub(super) hold_limit: Duration,
     /// The arguments that name the server and the workflow, to repeat a scenario.
     pub(super) arguments: String,
+    /// The flags that choose the scenarios and how many run at once, to repeat the whole drill.
+    pub(super) selection: String,
     /// The number of calls that were left out because others made them.
     pub(super) others: usize,
     pub(super) direct: DirectConnections,
@@ -69,52 +81,6 @@ pub struct UsedN8n {
     pub version: String,
     /// What was changed in the workflow.
     pub changes: Vec<Change>,
-}
-
-/// One scenario, as it was run and judged.
-#[derive(Clone, Debug)]
-pub(crate) struct ScenarioResult {
-    pub(crate) name: ScenarioName,
-    pub(super) run: Run,
-    pub(super) judgement: Judgement,
-    /// Whether it was run again, alone.
-    pub(super) is_confirmed: bool,
-    /// Whether that run had another verdict.
-    pub(super) is_unsteady: bool,
-}
-
-impl ScenarioResult {
-    pub(super) fn new(baseline: &Baseline, name: ScenarioName, run: Run) -> Self {
-        Self {
-            name,
-            judgement: judge(baseline, name, &run),
-            run,
-            is_confirmed: false,
-            is_unsteady: false,
-        }
-    }
-
-    /// Returns the worse of two runs of one scenario that disagree.
-    pub(super) fn unsteady(one: Self, other: Self) -> Self {
-        let mut worse = if other.verdict() < one.verdict() { other } else { one };
-        (worse.is_confirmed, worse.is_unsteady) = (true, true);
-        worse.doubt_if_unsteady();
-        worse
-    }
-
-    fn doubt_if_unsteady(&mut self) {
-        if self.is_unsteady && self.verdict() > Verdict::Inconclusive {
-            let text = format!(
-                "Two runs of {} ended differently: work was lost in one of them.",
-                self.name
-            );
-            self.judgement.doubt = Some(Doubt::Varies(text));
-        }
-    }
-
-    pub(crate) fn verdict(&self) -> Verdict {
-        self.judgement.verdict()
-    }
 }
 
 impl DrillOutcome {
@@ -140,6 +106,7 @@ impl DrillOutcome {
                 changes: workflow.changes.clone(),
             });
         }
+        tell_apart(&baseline, &mut names);
         let mut outcome = Self {
             event: options.trigger.event_name(),
             direct: DirectConnections::of(options, baseline.is_async),
@@ -152,6 +119,7 @@ impl DrillOutcome {
             fails_on_lost: options.fails_on_lost,
             hold_limit: options.hold_limit,
             arguments: options.command_line(),
+            selection: options.selection(),
             date: today(),
             n8n,
             insight: options.insight().cloned(),
@@ -227,7 +195,8 @@ impl DrillOutcome {
     /// Adds a result, in place of an earlier one of its scenario.
     pub(crate) fn add(&mut self, result: ScenarioResult) {
         self.pending.retain(|name| *name != result.name);
-        self.results.retain(|known| known.name != result.name);
+        let earlier = self.results.extract_if(.., |known| known.name == result.name);
+        self.superseded.extend(earlier);
         self.results.push(result);
         let place = |name: ScenarioName| {
             (
@@ -242,31 +211,52 @@ impl DrillOutcome {
     /// Judges all runs again, after `update` has brought each up to date.
     pub(super) fn judge_again(&mut self, update: impl Fn(&mut Run)) {
         self.results.retain(|result| result.name != ScenarioName::BASELINE);
-        for result in &mut self.results {
+        let (mut is_sweeper_prompt, baseline) = (false, Arc::clone(&self.baseline));
+        for result in self.all_runs_mut() {
             update(&mut result.run);
-            result.judgement = judge(&self.baseline, result.name, &result.run);
-            result.doubt_if_unsteady();
+            is_sweeper_prompt |= result.run.has_swept_after_failure();
+        }
+        for result in self.all_runs_mut() {
+            result.run.is_sweeper_prompt = is_sweeper_prompt;
+            result.judge_again(&baseline);
         }
         let runs: Vec<_> = self.results.iter().map(|result| &result.run).collect();
-        let mut judgement = judge_baseline(&self.baseline, &runs);
-        judgement.doubt = self.doubt.clone().or(judgement.doubt);
-        if judgement.verdict() != Verdict::Safe {
-            self.add(ScenarioResult {
-                name: ScenarioName::BASELINE,
-                run: self.baseline.run.clone(),
-                judgement,
-                is_confirmed: true,
-                is_unsteady: false,
-            });
+        let mut result = ScenarioResult::judged(
+            ScenarioName::BASELINE,
+            judge_baseline(&baseline, &runs),
+            baseline.run.clone(),
+        );
+        let has_duplicate = |closing: &&ScenarioResult| {
+            let mut duplicates = closing.judgement.duplicates.iter();
+            duplicates.any(|duplicate| duplicate.call.is_some() && closing.owns(duplicate))
+        };
+        if result.verdict() != Verdict::Duplicate
+            && let Some(closing) = self.closing_runs.iter().find(has_duplicate)
+        {
+            result = closing.clone();
+            result.is_unsteady = true;
+        }
+        result.is_confirmed = true;
+        result.judgement.doubt = self.doubt.clone().or(result.judgement.doubt.take());
+        if result.verdict() != Verdict::Safe {
+            self.add(result);
         }
     }
 
-    /// Forgets the results, so that all scenarios are pending.
+    fn all_runs_mut(&mut self) -> impl Iterator<Item = &mut ScenarioResult> {
+        let earlier = self.superseded.iter_mut().chain(&mut self.closing_runs);
+        self.results.iter_mut().chain(earlier)
+    }
+
+    /// Sets the results aside, so that all scenarios are pending.
     pub(super) fn begin_again(&mut self) {
-        let done = self
+        for result in self
             .results
-            .extract_if(.., |result| result.name != ScenarioName::BASELINE);
-        self.pending.extend(done.map(|result| result.name));
+            .extract_if(.., |result| result.name != ScenarioName::BASELINE)
+        {
+            self.pending.push(result.name);
+            self.superseded.push(result);
+        }
     }
 
     /// Iterates over the nodes that make its calls.
@@ -301,10 +291,29 @@ impl DrillOutcome {
         (self.names.len(), done.count(), self.pending.len())
     }
 
-    /// Returns the command that repeats a scenario.
+    /// Returns the number of scenarios whose fault happened as they say.
+    pub(super) fn tried(&self) -> usize {
+        let results = self
+            .results
+            .iter()
+            .filter(|result| result.name != ScenarioName::BASELINE);
+        results
+            .filter(|result| result.run.fired && result.untried().is_none())
+            .count()
+    }
+
+    /// Returns the command that repeats a scenario. A result that depends on the other scenarios needs the whole drill.
     pub(super) fn repeat(&self, name: ScenarioName) -> String {
+        let needs_others = self.result(name).is_some_and(|result| {
+            let has_other_suspects = result
+                .blockage
+                .as_ref()
+                .is_some_and(|one| !one.other_suspects.is_empty());
+            result.is_race || has_other_suspects || (result.is_unsteady && name == ScenarioName::BASELINE)
+        });
         match self.arguments.as_str() {
             "" => String::new(),
+            arguments if needs_others => format!("ackdrop drill {}{arguments}", self.selection),
             arguments => format!("ackdrop drill --only {name} {arguments}"),
         }
     }
@@ -318,32 +327,37 @@ impl DrillOutcome {
             .replace("{call}", &call.unwrap_or_default())
     }
 
+    /// Returns the call that stands for another in a finding: the first of its node, operation and kind of effect, or of its group.
+    pub(super) fn first_like(&self, call: usize) -> usize {
+        let (calls, node) = (&self.baseline.calls, self.names[call].node());
+        let is_same = |other: &usize| {
+            let [own, theirs] = [call, *other].map(|call| &self.baseline.main_effect(call).class);
+            node.is_some()
+                && self.names[*other].node() == node
+                && calls[*other].request.is_like(&calls[call].request)
+                && own == theirs
+        };
+        (0..=call).find(is_same).unwrap_or(calls[call].group)
+    }
+
+    /// Names what exists too often.
+    pub(super) fn name_of(&self, result: &ScenarioResult, duplicate: &Duplicate) -> CallName {
+        let baseline = &self.baseline;
+        let Some(call) = duplicate
+            .call
+            .filter(|call| baseline.main_effect(*call).class == duplicate.first.class)
+        else {
+            return CallName::of_effect(&duplicate.first, &result.run.id);
+        };
+        let has_own_name =
+            self.names[call].nodes.is_empty() && baseline.group(baseline.calls[call].group).count() <= MAX_SINGLE_CALLS;
+        self.names[if has_own_name { call } else { self.first_like(call) }].clone()
+    }
+
     /// Returns whether the calls come from n8n, so that advice may name its settings.
     pub(super) fn is_n8n(&self) -> bool {
         self.n8n.is_some() || self.baseline.run.requests.iter().any(|request| request.from_n8n)
     }
-}
-
-/// Names the calls. Equal emails of different groups are told apart by their recipients.
-pub(super) fn call_names(baseline: &Baseline) -> Vec<CallName> {
-    let calls = 0..baseline.calls.len();
-    let names: Vec<_> = calls
-        .clone()
-        .map(|call| CallName::of_effect(baseline.main_effect(call), &baseline.run.id))
-        .collect();
-    let named = |call: usize| {
-        let (mut name, effect) = (names[call].clone(), baseline.main_effect(call));
-        let is_ambiguous =
-            |other: usize| names[other] == name && baseline.calls[other].group != baseline.calls[call].group;
-        if effect.class == "email" && name.what.starts_with('"') && calls.clone().any(is_ambiguous) {
-            name.what += &format!(
-                " to {}",
-                shortened(&printable(&effect.target.replace("{run}", "…")), 24)
-            );
-        }
-        name
-    };
-    calls.clone().map(named).collect()
 }
 
 pub(super) fn today() -> String {

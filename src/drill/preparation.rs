@@ -17,7 +17,7 @@ use super::options::DrillOptions;
 use super::run::{Run, Trouble};
 use super::scenario::ScenarioName;
 use super::session::{Pace, Session};
-use super::trigger_end::EndKind;
+use super::trigger_end::{EndKind, TriggerEnd};
 use super::unmodelled;
 use crate::client::ClientError;
 use crate::ledger::summary::{Action, Category};
@@ -71,6 +71,9 @@ pub(super) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
     }
     model::check_baseline(options, &baseline).map_err(|error| explained(error, &baseline.run))?;
     baseline.is_marked &= model::prompts_show_run(&baseline.run);
+    baseline.has_named_sweeper = options.sweep.is_some();
+    baseline.may_delay_retries =
+        baseline.has_named_sweeper || options.insight().is_some_and(|insight| insight.may_read_clock());
     if let Some(insight) = options.insight() {
         baseline.has_samples = insight.has_samples();
         for call in &mut baseline.calls {
@@ -235,7 +238,7 @@ async fn no_call(options: &DrillOptions, run: &Run) -> Result<String, ClientErro
             options.quiet.as_secs_f32()
         ),
     };
-    let end = run.first_end().map_or("", |end| &end.text);
+    let end = run.first_end().map_or("", TriggerEnd::summary);
     Ok(format!(
         "the workflow ran ({end}), but ackdrop saw nothing of it: no charge, no email, no other write.\n{remedy}"
     ))

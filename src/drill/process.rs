@@ -16,7 +16,9 @@ use super::trigger_end::{EndKind, TriggerEnd};
 use crate::firewall::Firewall;
 
 /// The number of bytes that are kept of a command's last output.
-const TAIL: usize = 2_000;
+const TAIL: usize = 4_000;
+/// The number of lines that are shown of each output of a failed command.
+const SHOWN_LINES: usize = 12;
 /// How many processes may start while one scan lasts.
 const WRAP_MARGIN: i32 = 1_000;
 /// The variable by which a process is found that has left its command's process group.
@@ -101,24 +103,44 @@ impl Leader {
             Ok(status) => status,
             Err(error) => return TriggerEnd::new(EndKind::Error, error.to_string()),
         };
-        let mut last = String::new();
+        let mut outputs = Vec::new();
         for (reader, kept) in self.outputs {
             // A process that the command left behind may keep the pipe open.
             drop(timeout(Duration::from_millis(100), reader).await);
-            let kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
-            let said = String::from_utf8_lossy(&kept);
-            if let Some(line) = said.lines().rfind(|line| line.contains(char::is_alphabetic)) {
-                line.trim().clone_into(&mut last);
-                break;
+            outputs.push(last_lines(&kept.lock().unwrap_or_else(PoisonError::into_inner)));
+        }
+        let last = outputs
+            .iter()
+            .find_map(|lines| lines.last())
+            .map_or("", |line| line.trim());
+        let (kind, mut text) = match status.code() {
+            Some(126 | 127) => (EndKind::NotStarted, last.to_owned()),
+            Some(code) if last.is_empty() => (EndKind::Error, format!("exit code {code}")),
+            Some(code) => (EndKind::Error, format!("exit code {code}: {last}")),
+            None => (EndKind::Error, status.to_string()),
+        };
+        // The last line is often only the end of a stack trace, and some languages print their errors to standard output.
+        if outputs.concat().len() > 1 {
+            for (name, lines) in ["standard error", "standard output"].into_iter().zip(outputs) {
+                if !lines.is_empty() {
+                    text += &format!("\nThe end of its {name}:\n  {}", lines.join("\n  "));
+                }
             }
         }
-        match status.code() {
-            Some(126 | 127) => TriggerEnd::new(EndKind::NotStarted, last),
-            Some(code) if last.is_empty() => TriggerEnd::new(EndKind::Error, format!("exit code {code}")),
-            Some(code) => TriggerEnd::new(EndKind::Error, format!("exit code {code}: {last}")),
-            None => TriggerEnd::new(EndKind::Error, format!("{status}")),
-        }
+        TriggerEnd::new(kind, text)
     }
+}
+
+/// Returns the last lines of an output that have words.
+fn last_lines(tail: &[u8]) -> Vec<String> {
+    let text = String::from_utf8_lossy(tail);
+    let mut lines: Vec<_> = text.lines().filter(|line| line.contains(char::is_alphabetic)).collect();
+    // A full tail begins in the middle of a line, perhaps of a secret that can no longer be recognised.
+    if tail.len() == TAIL && lines.len() > 1 {
+        lines.remove(0);
+    }
+    let shown = &lines[lines.len().saturating_sub(SHOWN_LINES)..];
+    shown.iter().map(|line| line.trim_end().to_owned()).collect()
 }
 
 impl ProcessTree {

@@ -57,6 +57,8 @@ pub(super) struct Record {
     /// Whether a write has shown the number of its run.
     is_marked: bool,
     others: BTreeSet<u64>,
+    /// The requests that carry the numbers of several runs.
+    shared_requests: BTreeSet<u64>,
     revision: u64,
 }
 
@@ -253,6 +255,8 @@ impl Record {
         run.requests = self.requests(index).cloned().collect();
         run.was_parallel = self.runs[index].was_parallel;
         run.is_ambiguous = self.runs[index].is_ambiguous;
+        let shared = self.runs[index].requests.intersection(&self.shared_requests);
+        run.shared_requests = shared.copied().collect();
         run.own_rules.clone_from(&self.rules);
     }
 
@@ -314,6 +318,9 @@ impl Record {
             self.others.remove(&request.id);
             self.touch(run);
             self.mark_ambiguous(&shown, request);
+            if shown.len() > 1 {
+                self.shared_requests.insert(request.id);
+            }
             return Some(run);
         }
         let is_complete = request.outcome.is_some() || !request.rules.is_empty();

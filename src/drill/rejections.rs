@@ -1,67 +1,95 @@
-//! The calls that the server had no mock for.
+//! The calls that never reached a mock: their host or path is unknown, or their TLS handshake failed.
+
+use std::collections::BTreeMap;
 
 use http::Method;
-use serde_json::Value;
+use serde::Deserialize;
 
 use super::error::DrillError;
 use super::options::DrillOptions;
 use crate::client::ClientError;
 
-/// The hosts and paths that the server has rejected so far.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Rejections(Value);
+/// What to do about a failed TLS handshake.
+pub(super) const HANDSHAKE_FIX: &str = "Let the client trust ackdrop's certificate authority, whose file is named by SSL_CERT_FILE. \
+     Some clients need a setting of their own, such as curl.cainfo in PHP. Also check that the client uses TLS only on ports that have it.";
+
+/// What the server has turned away, as `/_stats` counts it.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Rejections {
+    refused_hosts: BTreeMap<String, u64>,
+    failed_handshakes: BTreeMap<String, u64>,
+    unmatched: u64,
+    unmatched_last: Vec<String>,
+}
 
 impl Rejections {
     pub(super) async fn read(options: &DrillOptions) -> Result<Self, ClientError> {
-        Ok(Self(options.client.json(Method::GET, "/_stats", None).await?.1))
+        let (_, stats) = options.client.json(Method::GET, "/_stats", None).await?;
+        Ok(Self::deserialize(stats).unwrap_or_default())
     }
 
     /// Adds what a server counted between two resets.
     pub(super) fn add(&mut self, more: &Self) {
-        let sum = |one: &Value, other: &Value| {
-            Value::from(one.as_u64().unwrap_or_default() + other.as_u64().unwrap_or_default())
-        };
-        for (host, count) in more.0["refused_hosts"].as_object().into_iter().flatten() {
-            self.0["refused_hosts"][host] = sum(&self.0["refused_hosts"][host], count);
+        self.combine(more, u64::saturating_add);
+        self.unmatched_last.extend(more.unmatched_last.last().cloned());
+    }
+
+    /// Returns what was counted after an earlier reading.
+    pub(super) fn since(mut self, before: &Self) -> Self {
+        self.combine(before, u64::saturating_sub);
+        self
+    }
+
+    fn combine(&mut self, other: &Self, operation: fn(u64, u64) -> u64) {
+        self.unmatched = operation(self.unmatched, other.unmatched);
+        for (own, others) in [
+            (&mut self.refused_hosts, &other.refused_hosts),
+            (&mut self.failed_handshakes, &other.failed_handshakes),
+        ] {
+            for (address, count) in others {
+                let own = own.entry(address.clone()).or_default();
+                *own = operation(*own, *count);
+            }
         }
-        if more.0["unmatched"].as_u64() > Some(0) {
-            self.0["unmatched"] = sum(&self.0["unmatched"], &more.0["unmatched"]);
-            self.0["unmatched_last"] = more.0["unmatched_last"].clone();
-        }
     }
 
-    /// Returns the hosts that were rejected since then, without those that only get telemetry.
-    pub(super) fn hosts_since(&self, before: &Self) -> Vec<String> {
-        let count = |stats: &Self, host: &str| stats.0["refused_hosts"][host].as_u64();
-        let hosts = self.0["refused_hosts"]
-            .as_object()
-            .into_iter()
-            .flatten()
-            .map(|(host, _)| host);
-        let hosts = hosts.filter(|host| count(self, host) > count(before, host));
-        let names = hosts.map(|host| host.trim_end_matches(":443").trim_end_matches(":80").to_owned());
-        names.filter(|host| !crate::n8n::is_own_host(host)).collect()
+    /// Returns the hosts that were rejected.
+    pub(super) fn hosts(&self) -> Vec<String> {
+        addresses(&self.refused_hosts, 1)
     }
 
-    /// Returns the last unknown path, if one was asked for at least so often since then.
-    pub(super) fn path_since(&self, before: &Self, times: u64) -> Option<String> {
-        let count = |stats: &Self| stats.0["unmatched"].as_u64().unwrap_or_default();
-        let last = self.0["unmatched_last"].as_array()?.last()?.as_str()?;
-        (count(self) >= count(before) + times).then(|| last.to_owned())
+    /// Returns the addresses for which at least so many handshakes failed.
+    pub(super) fn failed_handshakes(&self, times: u64) -> Vec<String> {
+        addresses(&self.failed_handshakes, times)
     }
 
-    /// Adds to an error what was rejected since then.
-    pub(super) fn explain(&self, before: &Self, mut error: DrillError) -> DrillError {
-        let hosts = self.hosts_since(before);
-        if !hosts.is_empty() {
+    /// Returns the last unknown path, if at least so many were asked for.
+    pub(super) fn path(&self, times: u64) -> Option<String> {
+        self.unmatched_last.last().filter(|_| self.unmatched >= times).cloned()
+    }
+
+    /// Adds all of it to an error.
+    pub(super) fn explain(&self, mut error: DrillError) -> DrillError {
+        let (hosts, handshakes) = (self.hosts().join(", "), self.failed_handshakes(1).join(", "));
+        if !handshakes.is_empty() {
             error = error.with_line(&format!(
-                "It called hosts that ackdrop does not mock: {}.",
-                hosts.join(", ")
+                "Its TLS handshake with ackdrop failed, for {handshakes}. {HANDSHAKE_FIX}"
             ));
         }
-        match self.path_since(before, 1) {
+        if !hosts.is_empty() {
+            error = error.with_line(&format!("It called hosts that ackdrop does not mock: {hosts}."));
+        }
+        match self.path(1) {
             Some(path) => error.with_line(&format!("It called a path that ackdrop does not know: {path}.")),
             None => error,
         }
     }
+}
+
+/// Returns the addresses with at least this count, without a usual port, and without those that only get telemetry.
+fn addresses(counts: &BTreeMap<String, u64>, times: u64) -> Vec<String> {
+    let frequent = counts.iter().filter(|(_, count)| **count >= times);
+    let names = frequent.map(|(host, _)| host.trim_end_matches(":443").trim_end_matches(":80").to_owned());
+    names.filter(|host| !crate::n8n::is_own_host(host)).collect()
 }

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use super::cause::{Cause, cause};
 use super::doubt::Doubt;
-use super::outcome::{DrillOutcome, ScenarioResult};
+use super::outcome::DrillOutcome;
+use super::scenario_result::ScenarioResult;
 use super::verdict::{Duplicate, Loss};
 use crate::n8n::{Insight, RepeatedWrite, Repetition, Site};
 

@@ -1,7 +1,7 @@
 //! What was observed in one run.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::request::Request;
 use super::trigger_end::{EndKind, TriggerEnd};
@@ -32,6 +32,10 @@ pub(super) struct Run {
     pub(super) has_detached_failure: bool,
     /// Whether the client still waited at the end of a hold.
     pub(super) client_waited: bool,
+    /// Whether a late commit landed by its time limit, before a sweeper had looked for it.
+    pub(super) landed_before_sweep: bool,
+    /// Whether the sweeper took up a failed job at once in any run of the drill. If so, it leaves other jobs alone on purpose.
+    pub(super) is_sweeper_prompt: bool,
     /// Whether a held call was still open after the command that the drill ran was killed.
     pub(super) survived_kill: bool,
     /// The last request before the first try ended.
@@ -44,11 +48,15 @@ pub(super) struct Run {
     pub(super) was_parallel: bool,
     /// Whether a call came that may belong to this run or to another.
     pub(super) is_ambiguous: bool,
+    /// The requests that carry the number of another run, too.
+    pub(super) shared_requests: Vec<u64>,
     /// The ids of the rules that the drill has installed.
     pub(super) own_rules: Vec<String>,
     pub(super) trouble: Option<Trouble>,
     /// How long the first try took.
     pub(super) took: Duration,
+    pub(super) began: Option<Instant>,
+    pub(super) ended: Option<Instant>,
 }
 
 /// One start of the workflow.
@@ -58,6 +66,8 @@ pub(super) struct Try {
     /// The last request before it.
     pub(super) after: u64,
     pub(super) end: Option<TriggerEnd>,
+    /// The last request before its end.
+    pub(super) ended_after: Option<u64>,
 }
 
 /// Why the workflow was started.
@@ -106,10 +116,28 @@ impl Run {
         self.tries.iter().any(|one| one.reason == reason)
     }
 
-    /// Returns why the try was started during which a request arrived.
+    /// Returns why the try was started that sent a request.
     pub(super) fn reason_of(&self, request: u64) -> TryReason {
-        let found = self.tries.iter().rfind(|one| one.after < request);
-        found.map_or(TryReason::First, |one| one.reason)
+        let started = || self.tries.iter().filter(|one| one.after < request);
+        let running = || started().filter(|one| one.ended_after.is_none_or(|last| request <= last));
+        // Once the client of a held call has given up, a repeat may be its own retry. So the redelivery is not blamed without evidence.
+        let has_given_up = !self.failed.is_empty() && request > self.failed_after;
+        let is_likely = |one: &&Try| one.reason != TryReason::WhileHeld || !has_given_up;
+        let sender = running().rfind(is_likely).or(running().next_back());
+        let sender = sender.or(started().rfind(is_likely));
+        sender.map_or(TryReason::First, |one| one.reason)
+    }
+
+    /// Returns whether a request carries the number of this run and of no other, so that it cannot belong to another event.
+    pub(super) fn owns(&self, request: &Request) -> bool {
+        request.mentions(&self.id) && !self.shared_requests.contains(&request.id)
+    }
+
+    /// Returns whether the sweeper wrote, or tried to, after a call of this run had failed.
+    pub(super) fn has_swept_after_failure(&self) -> bool {
+        let mut later = self.requests.iter().filter(|request| request.id > self.failed_after);
+        !self.failed.is_empty()
+            && later.any(|request| request.is_work() && self.reason_of(request.id) == TryReason::Sweep)
     }
 
     /// Returns whether the try ended with an error during which a request arrived.

@@ -123,7 +123,7 @@ pub(super) static SCENARIOS: [Scenario; 19] = {
         row("twins", "event again", (Event, Align), Concurrent, ANY, "the {event} arrives twice at once"),
         row("redelivered-later", "event again", (Event, Injection::None), LATER, ANY, "the {event} arrives again after a success"),
         row("hang", "timeout", (AfterCommit, Hold), AfterError, ANY, "the response to {call} does not come"),
-        row("lease", "timeout", (AfterCommit, Hold), WhileHeld, ANY, "the {event} arrives again while {call} waits for its response"),
+        row("lease", "event again", (AfterCommit, Hold), WhileHeld, ANY, "the {event} arrives again while {call} waits for its response"),
         row("late-commit", "timeout", (BeforeCommit, CommitLate), AfterError, NotSql, "{call} commits after its client gave up"),
         row("manual-retry", "no response", (AfterCommit, Drop), ManualRetry, ANY, "the response to {call} is lost and a person presses Retry"),
     ]
@@ -139,6 +139,16 @@ impl Scenario {
     pub(super) fn rank(&self) -> Option<usize> {
         SCENARIOS.iter().position(|known| known == self)
     }
+}
+
+/// Lists the scenarios for `--help`, each with its story.
+pub(crate) fn scenario_list() -> String {
+    let mut list = "Scenarios:".to_owned();
+    for scenario in &SCENARIOS {
+        let story = scenario.story.replace("{call}", "a call").replace("{event}", "event");
+        list += &format!("\n  {:<18} {story}", scenario.name);
+    }
+    list
 }
 
 /// A scenario at a call, such as `2:no-answer`. Without a call it stands for the scenario at every call, or for one about the event.

@@ -1,8 +1,10 @@
 //! All runs of a drill: the baseline, the scenarios side by side, and each finding once more alone.
 
+mod confirm;
+
 use std::collections::VecDeque;
 use std::pin::pin;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -16,16 +18,16 @@ use super::baseline::Baseline;
 use super::doubt::Doubt;
 use super::error::DrillError;
 use super::executor::execute;
-use super::findings::findings;
 use super::network::{self, DirectConnections};
 use super::options::DrillOptions;
-use super::outcome::{DrillOutcome, ScenarioResult};
+use super::outcome::DrillOutcome;
 use super::plan::Plan;
 use super::preparation;
 use super::recorder::Recorder;
 use super::rejections::Rejections;
 use super::run::Trouble;
 use super::scenario::{Redelivery, ScenarioName};
+use super::scenario_result::ScenarioResult;
 use super::session::{Pace, Session};
 use super::trigger_end::EndKind;
 use super::verdict::Verdict;
@@ -40,6 +42,8 @@ const RESTART: Duration = Duration::from_secs(8);
 #[derive(Clone, Debug)]
 pub(crate) enum DrillStep {
     Baseline,
+    /// The baseline has made further calls, so the drill begins again.
+    BaselineGrew,
     /// The scenarios begin, or begin again.
     Planned {
         outcome: Box<DrillOutcome>,
@@ -66,7 +70,7 @@ pub(crate) async fn run(
         );
         return Err(DrillError::Workflow(text));
     }
-    let before = Rejections::read(options).await?;
+    let earlier_rejections = Rejections::read(options).await?;
     let (recorder, stream) = Recorder::open(&options.client, !options.is_private).await?;
     let model = ModelSession::open(
         &options.client,
@@ -75,7 +79,7 @@ pub(crate) async fn run(
         &options.model_tools,
     )
     .await?;
-    let session = Session::new(options, recorder, model);
+    let session = Session::new(options, recorder, model, earlier_rejections);
     let mut scheduler = Scheduler {
         session: &session,
         steps,
@@ -86,46 +90,53 @@ pub(crate) async fn run(
         },
         is_aborted: false,
     };
-    let result = tokio::select! {
-        error = session.recorder.follow(stream) => return Err(error.into()),
-        result = scheduler.drill() => result,
+    let mut outcome = DrillOutcome::default();
+    let ended = tokio::select! {
+        error = session.recorder.follow(stream) => Err(error.into()),
+        ended = scheduler.drill(&mut outcome) => ended,
     };
-    let (before, after) = match session.resets() {
-        true => (
-            Rejections::default(),
-            session
-                .rejections
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .clone(),
-        ),
-        false => (before, Rejections::read(options).await?),
-    };
-    let direct = DirectConnections::of(options, result.as_ref().is_ok_and(|outcome| outcome.baseline.is_async));
-    let blocked = direct.undeclared(options);
-    let mut outcome = result.map_err(|error| {
-        let error = after.explain(&before, error);
-        match network::blocked_note(blocked.iter()) {
-            Some(note) => error.with_line(&note),
-            None => error,
+    let rejections = session.rejections().await;
+    outcome.direct = DirectConnections::of(options, outcome.baseline.is_async);
+    outcome.others = session.recorder.lock().others();
+    outcome.judge_again(|run| session.recorder.lock().fill(run));
+    outcome.restore_duplicates();
+    let closing_doubt = outcome.judge_closing_runs();
+    let blocked = outcome.direct.undeclared(options);
+    let doubt = match (ended, rejections) {
+        (Ok(()), Ok(rejections)) => {
+            outcome.failed_handshakes = rejections.failed_handshakes(1);
+            let blocked = (!blocked.is_empty()).then_some(Doubt::Blocked(blocked));
+            let doubt = blocked.or(outcome.doubt.clone());
+            doubt.or(doubt_at_end(options, &outcome, &rejections)).or(closing_doubt)
         }
-    })?;
-    outcome.direct = direct;
-    // What the workflow does in every run is its own. Anything rarer may be a browser's or another client's.
-    let path = after.path_since(&before, outcome.results.len().max(2) as u64);
-    let mut rejected = after.hosts_since(&before).into_iter().chain(path);
-    let rejected = rejected
-        .find(|call| !is_excused(&options.assumptions, call))
-        .map(Doubt::Rejected);
-    let stopped = (options.stop.is_cancelled() && outcome.pending.is_empty()).then_some(Doubt::Stopped);
-    let blocked = (!blocked.is_empty()).then_some(Doubt::Blocked(blocked));
-    let replaced = options
-        .insight()
-        .and_then(|insight| insight.doubt())
-        .map(Doubt::Replaced);
-    outcome.doubt = blocked.or(outcome.doubt.take()).or(rejected).or(stopped).or(replaced);
+        (Err(error), _) if outcome.verdict() == Verdict::Duplicate => Some(Doubt::Aborted(error.to_string())),
+        (_, Err(error)) if outcome.verdict() == Verdict::Duplicate => Some(Doubt::Aborted(error.to_string())),
+        (Ok(()), Err(error)) => return Err(error.into()),
+        (Err(error), rejections) => {
+            let error = rejections.unwrap_or_default().explain(error);
+            return Err(match network::blocked_note(blocked.iter()) {
+                Some(note) => error.with_line(&note),
+                None => error,
+            });
+        }
+    };
+    outcome.doubt = doubt;
     outcome.judge_again(|_| {});
     Ok(outcome)
+}
+
+/// Returns why a drill that has ended proves nothing as a whole.
+fn doubt_at_end(options: &DrillOptions, outcome: &DrillOutcome, rejections: &Rejections) -> Option<Doubt> {
+    // What the workflow does in every run is its own. Anything rarer may be a browser's or another client's.
+    let path = rejections.path(outcome.results.len().max(2) as u64);
+    let mut rejected = rejections.hosts().into_iter().chain(path);
+    if let Some(call) = rejected.find(|call| !is_excused(&options.assumptions, call)) {
+        return Some(Doubt::Rejected(call));
+    }
+    if options.stop.is_cancelled() && outcome.pending.is_empty() {
+        return Some(Doubt::Stopped);
+    }
+    options.insight()?.doubt().map(Doubt::Replaced)
 }
 
 struct Scheduler<'s> {
@@ -137,9 +148,10 @@ struct Scheduler<'s> {
 }
 
 impl Scheduler<'_> {
-    async fn drill(&mut self) -> Result<DrillOutcome, DrillError> {
+    /// Runs the drill. If it fails, `outcome` has what it has seen so far.
+    async fn drill(&mut self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
         let options = self.session.options;
-        let mut baseline_pace = self.pace;
+        let (mut baseline_pace, mut earlier) = (self.pace, DrillOutcome::default());
         loop {
             self.tell(DrillStep::Baseline);
             let (baseline, doubt) = match preparation::baseline(self.session, baseline_pace).await {
@@ -153,18 +165,22 @@ impl Scheduler<'_> {
                 prepared => prepared?,
             };
             let plan = Plan::new(options, &baseline)?;
-            let mut outcome = DrillOutcome::new(options, Arc::new(baseline), plan.scenarios, plan.omitted);
-            outcome.doubt = doubt;
+            *outcome = DrillOutcome::new(options, Arc::new(baseline), plan.scenarios, plan.omitted);
+            outcome.take_over_duplicates(std::mem::take(&mut earlier));
+            outcome.doubt = self.failed_handshake().await?.or(doubt);
             outcome.quiet = self.session.may_call_late().then_some(self.pace.quiet);
             let is_parallel = outcome.baseline.is_marked && options.sweep.is_none() && outcome.n8n.is_none();
-            self.run_pending(&mut outcome, if is_parallel { options.jobs } else { 1 })
+            self.run_pending(outcome, if is_parallel { options.jobs } else { 1 })
                 .await?;
             if !self.has_grown(&outcome.baseline) || options.stop.is_cancelled() {
-                self.race_again(&mut outcome).await?;
-                self.confirm(&mut outcome).await?;
-                self.warn(&mut outcome, plan.warnings).await?;
-                return Ok(outcome);
+                self.race_again(outcome).await?;
+                self.confirm(outcome).await?;
+                self.warn(outcome, plan.warnings).await?;
+                return Ok(self.session.recorder.catch_up().await?);
             }
+            // The runs were compared with a part of the baseline, so their counts mean nothing yet.
+            earlier = std::mem::take(outcome);
+            self.tell(DrillStep::BaselineGrew);
             if baseline_pace.is_patient {
                 self.pace.quiet *= 2;
             }
@@ -178,6 +194,18 @@ impl Scheduler<'_> {
             };
             self.is_aborted = false;
         }
+    }
+
+    /// Returns a doubt if the TLS handshakes for an address failed in the runs without faults. A single one may be a browser's.
+    async fn failed_handshake(&self) -> Result<Option<Doubt>, DrillError> {
+        let mut addresses = self.session.rejections().await?.failed_handshakes(2).into_iter();
+        let undeclared = addresses.find(|address| !is_excused(&self.session.options.assumptions, address));
+        Ok(undeclared.map(Doubt::Handshake))
+    }
+
+    /// Returns whether a further run can show anything.
+    fn can_go_on(&self, outcome: &DrillOutcome) -> bool {
+        !self.is_aborted && outcome.blocked_call().is_none()
     }
 
     /// Runs a scenario alone. Returns none if the drill was stopped.
@@ -289,8 +317,13 @@ impl Scheduler<'_> {
             }
         }
         failure.map_or(Ok(()), Err)?;
-        self.send_next_event(&baseline).await?;
-        self.wait_for_late_calls(outcome).await
+        if baseline.is_marked {
+            self.send_next_event(outcome).await?;
+            return self.wait_for_late_calls(outcome).await;
+        }
+        // A late call that does not show its run must not count for the closing run.
+        self.wait_for_late_calls(outcome).await?;
+        self.send_next_event(outcome).await
     }
 
     fn record(&mut self, outcome: &mut DrillOutcome, result: ScenarioResult) {
@@ -303,121 +336,55 @@ impl Scheduler<'_> {
         outcome.add(result);
     }
 
-    /// Runs one more event without a fault. A workflow may send with the next event what the last one has left in an outbox.
-    async fn send_next_event(&self, baseline: &Baseline) -> Result<(), DrillError> {
-        if !baseline.is_marked || self.is_aborted {
+    /// Runs one more event without a fault. It must get through, and the workflow may send with it what is left in an outbox.
+    async fn send_next_event(&self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
+        let has_left_nothing = self.session.resets() && !outcome.baseline.is_marked;
+        if self.is_aborted || has_left_nothing {
             return Ok(());
         }
-        match execute(self.session, baseline, ScenarioName::BASELINE, self.pace).await {
-            Ok(_) | Err(DrillError::Stopped) => Ok(()),
-            Err(error) => Err(error),
+        let mut doubts = outcome.results.iter().map(|result| &result.judgement.doubt);
+        if outcome.baseline.has_named_sweeper && doubts.any(|doubt| *doubt == Some(Doubt::NotBack)) {
+            // Its sweeps are the last ones, so the failed jobs get time to become due.
+            self.wait_until_quiet().await;
         }
+        let mut closing = self.run_alone(outcome, ScenarioName::BASELINE).await?;
+        if closing
+            .as_ref()
+            .is_some_and(|closing| closing.run.final_error().is_some())
+        {
+            // A sender would try again after an error, and a lock may have expired by then.
+            self.wait_until_quiet().await;
+            outcome.closing_runs.extend(closing);
+            closing = self.run_alone(outcome, ScenarioName::BASELINE).await?;
+        }
+        outcome.closing_runs.extend(closing);
+        if outcome.blocked_call().is_some() {
+            return self.wait_for_late_calls(outcome).await;
+        }
+        outcome.judge_again(|run| self.session.recorder.lock().fill(run));
+        Ok(())
     }
 
     /// Waits until no run has had a call for the quiet time, and judges all runs with what came.
     async fn wait_for_late_calls(&self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
+        if self.session.may_call_late() {
+            self.wait_until_quiet().await;
+        }
+        self.session.recorder.catch_up().await?;
+        outcome.judge_again(|run| self.session.recorder.lock().fill(run));
+        Ok(())
+    }
+
+    async fn wait_until_quiet(&self) {
         let Session { options, recorder, .. } = self.session;
         let limit = Instant::now() + options.timeout;
-        while self.session.may_call_late() && !options.stop.is_cancelled() {
+        while !options.stop.is_cancelled() {
             let end = limit.min(recorder.lock().last_call() + self.pace.quiet);
             if end <= Instant::now() {
                 break;
             }
             options.stop.run_until_cancelled(sleep_until(end)).await;
         }
-        recorder.catch_up().await?;
-        let record = recorder.lock();
-        outcome.others = record.others();
-        outcome.judge_again(|run| record.fill(run));
-        Ok(())
-    }
-
-    /// Runs alone what may be an effect of the other runs, of a short wait or of chance.
-    async fn confirm(&mut self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
-        while let Some(before) = self.unconfirmed(outcome).filter(|_| !self.is_aborted) {
-            self.tell(DrillStep::Confirming(before.name));
-            let is_expected_late = before.judgement.doubt == Some(Doubt::NotBack);
-            let pace = Pace {
-                quiet: self.pace.quiet * if is_expected_late { 2 } else { 1 },
-                is_patient: true,
-                ..self.pace
-            };
-            let mut again = match execute(self.session, &outcome.baseline, before.name, pace).await {
-                Err(DrillError::Stopped) => break,
-                run => ScenarioResult::new(&outcome.baseline, before.name, run?),
-            };
-            if again.verdict() > before.verdict() {
-                self.send_next_event(&outcome.baseline).await?;
-                self.session.recorder.lock().fill(&mut again.run);
-                again = ScenarioResult::new(&outcome.baseline, again.name, again.run);
-            }
-            again.is_confirmed = true;
-            let (was, is) = (before.verdict(), again.verdict());
-            let is_void = before.run.is_ambiguous || before.run.trouble.is_some() || is_expected_late;
-            let differs = was != is && !is_void;
-            let is_misplaced = was == Verdict::Duplicate && !outcome.baseline.is_marked && !self.pace.is_patient;
-            if differs && (before.run.was_parallel || is_misplaced) {
-                // Runs share state, or a late call counted for the wrong one. Either can also hide a duplicate.
-                outcome.shares_state |= before.run.was_parallel;
-                self.pace.is_patient |= is_misplaced;
-                outcome.begin_again();
-                self.run_pending(outcome, 1).await?;
-                if is == Verdict::Duplicate {
-                    self.record(outcome, again);
-                }
-            } else if differs && was != Verdict::Inconclusive {
-                self.record(outcome, ScenarioResult::unsteady(before, again));
-            } else {
-                self.record(outcome, again);
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns the next result to run again: each one that a passing disturbance explains, and one for each other finding.
-    fn unconfirmed(&self, outcome: &DrillOutcome) -> Option<ScenarioResult> {
-        let open = || {
-            outcome
-                .results
-                .iter()
-                .filter(|result| !result.is_confirmed && result.name != ScenarioName::BASELINE)
-        };
-        let may_pass = |result: &&ScenarioResult| {
-            let doubt = &result.judgement.doubt;
-            let is_passing = matches!(
-                doubt,
-                Some(Doubt::NotFired | Doubt::Disturbed(_) | Doubt::Trouble(Trouble::Timeout(_)))
-            );
-            is_passing && (result.verdict() != Verdict::Duplicate || result.run.is_ambiguous)
-        };
-        let is_certain = |result: &ScenarioResult| {
-            let marked = result.run.marked();
-            let is_marked = result
-                .judgement
-                .duplicates
-                .iter()
-                .all(|duplicate| marked.contains(&duplicate.repeat.request.id));
-            let is_attributed = (outcome.baseline.is_marked && is_marked) || !self.session.may_call_late();
-            let is_seen = match result.verdict() {
-                Verdict::Duplicate => true,
-                _ => result.judgement.doubt.as_ref().and_then(Doubt::call).is_some(),
-            };
-            result.is_confirmed
-                || result.name == ScenarioName::BASELINE
-                || (is_seen && is_attributed && !result.run.was_parallel)
-        };
-        let example = || {
-            let mut all = findings(outcome).into_iter();
-            let uncertain = all.find(|finding| {
-                !finding
-                    .scenarios
-                    .iter()
-                    .filter_map(|name| outcome.result(*name))
-                    .any(is_certain)
-            })?;
-            outcome.result(*uncertain.scenarios.first()?)
-        };
-        open().find(may_pass).or_else(example).cloned()
     }
 
     fn estimate(&self, outcome: &DrillOutcome, jobs: usize) -> Duration {

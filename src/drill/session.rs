@@ -9,7 +9,7 @@ use super::recorder::Recorder;
 use super::rejections::Rejections;
 use super::rules::InstalledRules;
 use super::worker::StartedWorker;
-use crate::client::ModelSession;
+use crate::client::{ClientError, ModelSession};
 
 /// A drill that is under way.
 #[derive(Debug)]
@@ -19,8 +19,10 @@ pub(super) struct Session<'o> {
     pub(super) model: ModelSession,
     pub(super) rules: InstalledRules,
     pub(super) worker: StartedWorker,
+    /// What the server had rejected before the drill.
+    earlier_rejections: Rejections,
     /// What the server has rejected in all runs, if it is reset before each.
-    pub(super) rejections: Mutex<Rejections>,
+    summed_rejections: Mutex<Rejections>,
     /// The processes that commands left behind. Other runs may use them, so they end with the drill.
     leftovers: Mutex<Vec<ProcessTree>>,
 }
@@ -36,14 +38,20 @@ pub(super) struct Pace {
 }
 
 impl<'o> Session<'o> {
-    pub(super) fn new(options: &'o DrillOptions, recorder: Recorder, model: ModelSession) -> Self {
+    pub(super) fn new(
+        options: &'o DrillOptions,
+        recorder: Recorder,
+        model: ModelSession,
+        earlier_rejections: Rejections,
+    ) -> Self {
         Self {
             options,
             recorder,
             model,
             rules: InstalledRules::default(),
             worker: StartedWorker::default(),
-            rejections: Mutex::default(),
+            earlier_rejections,
+            summed_rejections: Mutex::default(),
             leftovers: Mutex::default(),
         }
     }
@@ -53,6 +61,30 @@ impl<'o> Session<'o> {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .extend(trees);
+    }
+
+    /// Keeps what the server has rejected in a run, if the next run resets it.
+    pub(super) async fn keep_rejections(&self) -> Result<(), ClientError> {
+        if self.resets() {
+            let rejected = Rejections::read(self.options).await?;
+            self.summed_rejections
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .add(&rejected);
+        }
+        Ok(())
+    }
+
+    /// Returns what the server has rejected during the drill.
+    pub(super) async fn rejections(&self) -> Result<Rejections, ClientError> {
+        if self.resets() {
+            return Ok(self
+                .summed_rejections
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .clone());
+        }
+        Ok(Rejections::read(self.options).await?.since(&self.earlier_rejections))
     }
 
     /// Returns whether each run begins with a reset of the server.

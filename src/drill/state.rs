@@ -127,7 +127,11 @@ fn remove(effects: &mut [Effect], deletion: &Effect) {
             "" => effect.target == deletion.target,
             id => effect.change.id == id,
         };
-        let is_record = effect.change.category == Category::Record && effect.change.action == Action::Created;
+        // A provider lets money be deleted only before it has moved, as an invoice item that is not billed yet.
+        let is_unbilled = effect.change.category == Category::Money
+            && deletion.change.kind == format!("{}_delete", effect.change.kind);
+        let is_record =
+            (effect.change.category == Category::Record || is_unbilled) && effect.change.action == Action::Created;
         let is_there = !effect.is_removed && effect.request.provider == deletion.request.provider;
         if is_named && is_record && is_there && effect.change.count <= left {
             effect.is_removed = true;

@@ -33,6 +33,11 @@ impl TriggerEnd {
         }
     }
 
+    /// Returns the first line of its text. For a command, the further lines are the end of its output.
+    pub(super) fn summary(&self) -> &str {
+        self.text.lines().next().unwrap_or_default()
+    }
+
     /// Returns whether nothing took the event at all.
     pub(super) fn is_unreachable(&self) -> bool {
         self.kind == EndKind::NotStarted && self.status.is_none()

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::baseline::Baseline;
 use super::compare::{compare, count};
 use super::doubt::{self, Doubt};
+use super::failed_job;
 use super::recalculation::recalculated_call;
 use super::request::Request;
 use super::run::{Run, TryReason};
@@ -73,6 +74,8 @@ pub(super) enum Loss {
     Silent,
     /// The provider rejects every retry of this call, because its key was used with other parameters.
     KeyMismatch(usize),
+    /// After this run, later events no longer made this call.
+    LaterEvents(usize),
 }
 
 impl Judgement {
@@ -114,7 +117,7 @@ pub(super) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judge
             _ => judgement.add_repeat(Some(call), found, count),
         }
     }
-    let is_back = doubt::is_back(baseline, name, run, &comparison);
+    let is_back = failed_job::is_back(baseline, name, run, &comparison);
     judgement.extras = comparison.extras;
     judgement
         .extras
@@ -126,15 +129,14 @@ pub(super) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judge
         .any(|extra| extra.change.category == Category::Message);
     let is_done_before = run.has_try(TryReason::AfterSuccess) && judgement.missing.is_empty();
     let is_new_failure = run.has_detached_failure && !baseline.run.has_detached_failure;
-    judgement.is_reported = is_alerted
-        || run.sweeper_alerted
-        || is_new_failure
-        || (run.final_error().is_some() && !is_done_before)
-        || gave_up(baseline, run);
+    judgement.is_reported =
+        is_alerted || run.sweeper_alerted || is_new_failure || (run.final_error().is_some() && !is_done_before);
+    // Behind a queue, the drill does not see the error with which a job ends.
+    let last_work = run.requests.iter().rfind(|request| request.is_work());
+    let has_failed =
+        judgement.is_reported || (baseline.is_async && last_work.is_some_and(|last| last.summary.key_mismatch));
     judgement.loss = match rejected_call(baseline, run) {
-        Some(call) if !judgement.missing.is_empty() || (judgement.is_reported && !is_done_before) => {
-            Some(Loss::KeyMismatch(call))
-        }
+        Some(call) if !judgement.missing.is_empty() || (has_failed && !is_done_before) => Some(Loss::KeyMismatch(call)),
         _ => (!judgement.missing.is_empty() && !judgement.is_reported).then_some(Loss::Silent),
     };
     let is_silent = judgement.loss == Some(Loss::Silent);
@@ -263,17 +265,4 @@ fn rejected_call(baseline: &Baseline, run: &Run) -> Option<usize> {
     };
     let call = baseline.calls.iter().position(|call| nearest.contains(&call.position));
     call.filter(|_| !run.requests.iter().any(is_recovery))
-}
-
-/// Returns whether a job behind a queue used up its tries, which leaves it among the queue's failed jobs.
-fn gave_up(baseline: &Baseline, run: &Run) -> bool {
-    let Some(last) = run
-        .requests
-        .iter()
-        .rfind(|request| request.is_work())
-        .filter(|_| baseline.is_async && !run.failed.is_empty())
-    else {
-        return false;
-    };
-    last.id != run.failed[0] && (run.failed.contains(&last.id) || last.outcome == Some(Outcome::Refused))
 }

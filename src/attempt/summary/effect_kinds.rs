@@ -34,7 +34,7 @@ pub(super) fn classify(kind: &str) -> Option<(Action, Category)> {
     Some(match kind {
         "recipient" | "connection" => return None,
         "charge" | "payment" | "capture" | "refund" | "payout" | "transfer" => (Action::Created, Category::Money),
-        "payout_reversal" | "transfer_reversal" => (Action::Created, Category::Money),
+        "payout_reversal" | "transfer_reversal" | "invoiceitem" => (Action::Created, Category::Money),
         "message" | "email" | "sms" | "call" | "delivery" | "notification" => (Action::Created, Category::Message),
         "completion" | "embedding" | "token" => (Action::Created, Category::Cost),
         // Rows are deleted by their position, so a repeat deletes the next ones.
@@ -62,6 +62,7 @@ mod tests {
             ("payout_reversal", (Action::Created, Category::Money)),
             ("payout_cancel", (Action::Deleted, Category::Record)),
             ("invoice_send", (Action::Created, Category::Message)),
+            ("invoiceitem", (Action::Created, Category::Money)),
             ("row_update", (Action::Changed, Category::Record)),
             ("row_delete", (Action::Created, Category::Record)),
         ] {

@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal as _, Write};
 
-use crate::drill::{DrillOutcome, DrillStep, counted, report};
+use crate::drill::{DrillOutcome, DrillStep, Verdict, counted, report};
 
 /// The width of the bar, in columns.
 const BAR: usize = 30;
@@ -25,6 +25,12 @@ impl ProgressDisplay {
         self.clear(err)?;
         let last = match step {
             DrillStep::Baseline => return writeln!(err, "Running it without faults, to see what it does…"),
+            DrillStep::BaselineGrew => {
+                return writeln!(
+                    err,
+                    "The run without faults has made further calls, so the drill begins again and waits longer."
+                );
+            }
             DrillStep::Planned { outcome, estimate } => {
                 self.outcome = *outcome;
                 let (calls, _, pending) = self.outcome.progress();
@@ -40,12 +46,13 @@ impl ProgressDisplay {
                 String::new()
             }
             DrillStep::Done(result) => {
-                let note = report::note(&self.outcome, &result);
-                let line = format!(
-                    "{:<20} {}",
-                    result.name.to_string(),
-                    if note.is_empty() { "once" } else { &note }
-                );
+                // A later call can still count for this run, so only a duplicate is final.
+                let note = match report::note(&self.outcome, &result) {
+                    note if result.verdict() == Verdict::Duplicate => note,
+                    note if note.is_empty() => "no duplicate so far".to_owned(),
+                    note => format!("so far: {note}"),
+                };
+                let line = format!("{:<20} {note}", result.name.to_string());
                 let name = result.name.to_string();
                 self.outcome.add(*result);
                 if self.is_terminal { name } else { line }

@@ -4,9 +4,9 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::attempt::Attempt;
-use crate::drill::outcome::ScenarioResult;
 use crate::drill::run::{Run, Try, TryReason};
 use crate::drill::scenario::ScenarioName;
+use crate::drill::scenario_result::ScenarioResult;
 use crate::drill::trigger_end::{EndKind, TriggerEnd};
 use crate::drill::verdict::Verdict;
 
@@ -204,6 +204,7 @@ impl Cell {
         let tries = tries.into_iter().filter_map(|(reason, after)| {
             let end = (reason == TryReason::First).then(|| self.end.clone());
             Some(Try {
+                ended_after: None,
                 reason,
                 after: after?,
                 end,

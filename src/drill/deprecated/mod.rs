@@ -92,7 +92,7 @@ impl Drill {
                     DrillStep::Done(result) if !result.is_confirmed => {
                         Cell::of(runs.next().unwrap_or_default(), &result).map(|cell| Progress::Done(Box::new(cell)))
                     }
-                    DrillStep::Done(_) | DrillStep::Confirming(_) => None,
+                    DrillStep::Done(_) | DrillStep::Confirming(_) | DrillStep::BaselineGrew => None,
                 };
                 // Whoever reads the progress may have left.
                 drop(step.map(|step| progress.send(step)));

@@ -8,9 +8,10 @@ use super::calls::Calls;
 use super::cell::{Cell, CellName, Fault};
 use crate::drill::findings::{Finding, findings};
 use crate::drill::names::CallName;
-use crate::drill::outcome::{DrillOutcome, ScenarioResult, UsedN8n};
+use crate::drill::outcome::{DrillOutcome, UsedN8n};
 use crate::drill::report::{self, summary};
 use crate::drill::run::Run;
+use crate::drill::scenario_result::ScenarioResult;
 use crate::drill::verdict::Verdict;
 
 /// The result of a drill.

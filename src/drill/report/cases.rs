@@ -18,6 +18,7 @@ pub(crate) fn test_cases(outcome: &DrillOutcome) -> Vec<TestCase> {
             Verdict::Inconclusive => "error",
             // The drill passes, but this is no success.
             Verdict::Lost => "skipped",
+            _ if result.untried().is_some() => "skipped",
             _ => return (title(result.name), None),
         };
         let own = findings

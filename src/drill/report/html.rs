@@ -8,8 +8,9 @@ use super::table::table;
 use super::timeline::write_timeline;
 use crate::drill::advice::capitalized;
 use crate::drill::findings::{Finding, findings};
-use crate::drill::outcome::{DrillOutcome, ScenarioResult};
+use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::ScenarioName;
+use crate::drill::scenario_result::ScenarioResult;
 use crate::drill::verdict::Verdict;
 
 /// The size in bytes from which only the scenarios that the table or a finding names get their timeline.

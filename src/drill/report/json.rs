@@ -8,8 +8,9 @@ use crate::drill::cause::evidence;
 use crate::drill::doubt::Doubt;
 use crate::drill::findings::{Finding, findings};
 use crate::drill::names::CallName;
-use crate::drill::outcome::{DrillOutcome, ScenarioResult};
+use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::ScenarioName;
+use crate::drill::scenario_result::ScenarioResult;
 use crate::drill::verdict::Verdict;
 
 /// Renders a report as JSON. `counts` says how often each call took effect in a scenario, in their order.
@@ -95,6 +96,7 @@ fn cell(outcome: &DrillOutcome, result: &ScenarioResult) -> Value {
         "note": note(outcome, result),
         "failed": result.verdict() == Verdict::Duplicate,
         "unsteady": result.is_unsteady,
+        "tried": result.run.fired && result.untried().is_none(),
         "again": own.or(judgement.duplicates.first()).map(|duplicate| evidence(outcome, result, duplicate)),
         "repeat": outcome.repeat(name),
     })

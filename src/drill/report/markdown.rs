@@ -3,11 +3,14 @@
 use std::fmt::Write as _;
 
 use super::set::{line, summary};
-use super::summary::remarks;
+use super::summary::{n8n, remarks};
+use super::table::{TableCell, table};
 use super::text::mark;
+use crate::drill::advice::Advice;
 use crate::drill::findings::findings;
+use crate::drill::outcome::DrillOutcome;
 use crate::drill::set::DrillSet;
-use crate::terminal::printable;
+use crate::terminal::{printable, printable_lines};
 
 /// The size in bytes from which further drills get no details. A comment on GitHub has at most 65,536 characters.
 const BUDGET: usize = 55_000;
@@ -27,22 +30,7 @@ pub(crate) fn markdown(set: &DrillSet) -> String {
         }
     }
     for (subject, outcome) in set.drills() {
-        let found = findings(outcome).into_iter().map(|finding| {
-            let advice = &finding.advice;
-            format!(
-                "- {} **{}.** {} {}\n",
-                mark(finding.verdict).0,
-                plain(&advice.title),
-                plain(&advice.why),
-                plain(&advice.fix)
-            )
-        });
-        let notes = remarks(outcome)
-            .into_iter()
-            .filter(|(label, _)| ["Warning", "Sweeper"].contains(label));
-        let details: String = found
-            .chain(notes.map(|(label, text)| format!("- {label}: {}\n", plain(&text))))
-            .collect();
+        let details = details(outcome);
         if out.len() + details.len() > BUDGET {
             out += "\nThe full report has the details of the other drills.\n";
             break;
@@ -62,6 +50,69 @@ pub(crate) fn markdown(set: &DrillSet) -> String {
     out
 }
 
+/// Returns what the terminal shows below the headline: the table, the findings and the remarks.
+fn details(outcome: &DrillOutcome) -> String {
+    let mut out = table_rows(outcome);
+    for finding in findings(outcome) {
+        let Advice {
+            title,
+            why,
+            fix,
+            assume,
+        } = &finding.advice;
+        let _ = writeln!(
+            out,
+            "- {} **{}.** {} {}",
+            mark(finding.verdict).0,
+            plain(title),
+            plain(why),
+            plain(fix)
+        );
+        if let Some(flag) = assume {
+            out += &code("If it is harmless:", flag);
+        }
+        if !outcome.names.is_empty() {
+            out += &code("Repeat:", &outcome.repeat(finding.scenarios[0]));
+        }
+    }
+    for (label, text) in remarks(outcome) {
+        let _ = writeln!(out, "- **{label}:** {}", plain(&text));
+    }
+    if let Some((sentence, changes)) = n8n(outcome) {
+        let _ = writeln!(out, "- {}", plain(&sentence));
+        for (change, _) in changes {
+            let _ = writeln!(out, "  - {}", plain(&change));
+        }
+    }
+    out
+}
+
+fn table_rows(outcome: &DrillOutcome) -> String {
+    let table = table(outcome);
+    if table.rows.is_empty() || table.columns.is_empty() {
+        return String::new();
+    }
+    let rule = " --- |".repeat(table.columns.len() + 2);
+    let mut out = format!("| | Call | {} |\n|{rule}\n", table.columns.join(" | "));
+    for row in &table.rows {
+        let cells: Vec<_> = row
+            .cells
+            .iter()
+            .map(|cell| cell.as_ref().map(TableCell::text).unwrap_or_default())
+            .collect();
+        let _ = writeln!(out, "| {} | {} | {} |", row.number, plain(&row.name), cells.join(" | "));
+    }
+    out + "\n"
+}
+
+/// Writes a command as a code block inside a list item. The fence is longer than any in the command.
+fn code(label: &str, command: &str) -> String {
+    let longest = command.split(|c| c != '`').map(str::len).max().unwrap_or_default();
+    let fence = "`".repeat(longest.max(2) + 1);
+    let lines = printable_lines(command).replace('\n', "\n  ");
+    format!("\n  {label}\n\n  {fence}sh\n  {lines}\n  {fence}\n\n")
+}
+
 /// Escapes a text, so that it makes no link, image, table cell or mention.
 fn plain(text: &str) -> String {
     let mut escaped = String::new();
@@ -71,6 +122,15 @@ fn plain(text: &str) -> String {
     {
         if "\\`*_[]<>|#&~$!".contains(c) {
             escaped.push('\\');
+        }
+        // GitHub links an address that begins with `www.` by itself.
+        if c == '.'
+            && escaped
+                .as_bytes()
+                .last_chunk::<3>()
+                .is_some_and(|end| end.eq_ignore_ascii_case(b"www"))
+        {
+            escaped.push('\u{2060}');
         }
         escaped.push(c);
         if c == '@' {
@@ -84,7 +144,7 @@ fn plain(text: &str) -> String {
 mod tests {
     use pulldown_cmark::{Event, Options, Parser};
 
-    use super::plain;
+    use super::{code, plain};
 
     #[test]
     fn a_users_text_stays_text() {
@@ -105,5 +165,17 @@ mod tests {
             .collect();
         assert_eq!(shown, text);
         assert_eq!(plain("@team\nhttp://a"), "@\u{2060}team http:\u{2060}//a");
+        assert_eq!(plain("WWW.example.com"), "WWW\u{2060}.example.com");
+    }
+
+    #[test]
+    fn a_command_cannot_leave_its_block() {
+        let command = "sh -c 'a\n```\n# b <img src=x>'";
+        let item = format!("- finding\n{}", code("Repeat:", command));
+        let texts = Parser::new(&item).filter_map(|event| match event {
+            Event::Text(text) => Some(text.into_string()),
+            _ => None,
+        });
+        assert_eq!(texts.collect::<String>(), format!("findingRepeat:{command}\n"));
     }
 }

@@ -1,17 +1,18 @@
 //! The sentences that all forms of the report share.
 
 use crate::drill::doubt::Doubt;
-use crate::drill::findings::name_of;
 use crate::drill::injector::OTHER_KEY_TRIES;
 use crate::drill::names::{CallName, and, counted, distinct, times};
 use crate::drill::network;
 use crate::drill::options::duration_text;
-use crate::drill::outcome::{DrillOutcome, ScenarioResult};
+use crate::drill::outcome::DrillOutcome;
 use crate::drill::repeats::repeated_writes;
-use crate::drill::run::Trouble;
-use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
+use crate::drill::run::{Run, Trouble};
+use crate::drill::scenario::{Redelivery, ScenarioName};
+use crate::drill::scenario_result::ScenarioResult;
+use crate::drill::scenario_result::Untried;
 use crate::drill::unmodelled::OpenCalls;
-use crate::drill::verdict::{Loss, Verdict};
+use crate::drill::verdict::{Loss, Verdict, judge};
 use crate::ledger::Outcome;
 use crate::ledger::summary::Category;
 use crate::terminal::printable;
@@ -24,7 +25,7 @@ pub(in crate::drill) fn too_often(outcome: &DrillOutcome) -> Vec<String> {
             (
                 one.first.change.category,
                 one.call,
-                name_of(outcome, result, one).done,
+                outcome.name_of(result, one).done,
                 one.count,
             )
         })
@@ -57,7 +58,7 @@ pub(in crate::drill) fn sentence(outcome: &DrillOutcome) -> String {
         Verdict::Review | Verdict::Safe => {
             format!(
                 "Nothing happened twice to one {event} in {}.",
-                counted(outcome.progress().1, "scenario")
+                counted(outcome.tried(), "scenario")
             )
         }
     }
@@ -68,7 +69,7 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
     let judgement = &result.judgement;
     let duplicates = judgement.duplicates.iter();
     let duplicates =
-        distinct(duplicates.map(|one| format!("{} {}", name_of(outcome, result, one).done, times(one.count))));
+        distinct(duplicates.map(|one| format!("{} {}", outcome.name_of(result, one).done, times(one.count))));
     let words = match (&judgement.doubt, judgement.loss) {
         _ if !duplicates.is_empty() => return and(&duplicates),
         (Some(Doubt::NotFired), _) => "the fault never fired",
@@ -76,6 +77,8 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
         (Some(Doubt::Disturbed(_)), _) => "disturbed",
         (Some(Doubt::Varies(_)), _) => "results vary",
         (Some(Doubt::Error(_)), _) => "could not run",
+        (Some(Doubt::Aborted(_)), _) => "could not finish",
+        (Some(Doubt::Handshake(_)), _) => "a TLS handshake failed",
         (Some(Doubt::Blocked(_)), _) => "a call was blocked",
         (Some(Doubt::Unmodelled(_)), _) => "a call is not modelled",
         (Some(Doubt::NoMatch(_)), _) => "an update matches nothing",
@@ -87,6 +90,8 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
         (Some(_), _) => "depends on the service",
         (None, Some(Loss::Silent)) => "lost unnoticed",
         (None, Some(Loss::KeyMismatch(_))) => "every retry is rejected",
+        (None, Some(Loss::LaterEvents(_))) => "stops later events",
+        (None, None) if result.untried().is_some() => "not tried",
         (None, None) if judgement.is_reported => "review",
         (None, None) => "",
     };
@@ -98,13 +103,24 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
     let reviews = outcome
         .results
         .iter()
-        .filter(|result| result.verdict() == Verdict::Review)
+        .filter(|result| result.verdict() == Verdict::Review && result.untried().is_none())
         .count();
     let review = format!(
         "{} ended with an alert or a final error, so a person takes over.",
         counted(reviews, "scenario")
     );
     let shared = "Runs ended differently side by side than alone, so they share state. All were repeated alone.";
+    let miscounted: Vec<_> = outcome.miscounted.iter().map(ToString::to_string).collect();
+    let miscounted_note = format!(
+        "A call of another run first counted for {}. That was no duplicate.",
+        and(&miscounted)
+    );
+    let has_handshake_note =
+        !outcome.failed_handshakes.is_empty() && !matches!(outcome.doubt, Some(Doubt::Handshake(_)));
+    let handshake_note = format!(
+        "A TLS handshake with ackdrop failed, for {}, so that call never arrived.",
+        and(&outcome.failed_handshakes)
+    );
     let others = "Others used this ackdrop at the same time. Their calls were left out.";
     let has_run = !outcome.names.is_empty();
     let has_repair = outcome.verdict() == Verdict::Duplicate && !repeated_writes(outcome).is_empty();
@@ -119,6 +135,8 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
         ("Cost", and(&costs(outcome))),
         ("Assumed", assumptions(outcome).join("; ")),
         ("Note", when(outcome.shares_state, shared)),
+        ("Note", when(!miscounted.is_empty(), &miscounted_note)),
+        ("Note", when(has_handshake_note, &handshake_note)),
         ("Note", when(outcome.others > 0, others)),
         ("Tried", when(has_run, &tried(outcome))),
         ("Not tried", omissions(outcome).join("; ")),
@@ -146,7 +164,7 @@ pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>
         let results = || outcome.warnings.iter().filter(|result| condition(result) == wanted);
         let repeated = results().flat_map(|result| {
             result.judgement.duplicates.iter().map(|duplicate| {
-                let name = name_of(outcome, result, duplicate);
+                let name = outcome.name_of(result, duplicate);
                 let node = name.node().map(|node| format!(" (\"{}\")", printable(&node)));
                 name.phrase() + &node.unwrap_or_default()
             })
@@ -232,12 +250,31 @@ pub(super) fn assumptions(outcome: &DrillOutcome) -> Vec<String> {
         .into_iter()
         .chain(unread)
         .chain(outcome.model_assumptions.clone())
+        .chain(
+            relies_on_prompt_sweeper(outcome)
+                .then(|| "a failed job that the sweeper leaves alone is not retried later".to_owned()),
+        )
         .chain(baseline.assumptions.iter().map(ToString::to_string))
         .collect()
 }
 
+/// Returns whether a result would be inconclusive if the sweeper had not taken up other failed jobs at once.
+fn relies_on_prompt_sweeper(outcome: &DrillOutcome) -> bool {
+    let mut results = outcome
+        .results
+        .iter()
+        .filter(|result| result.run.is_sweeper_prompt && result.judgement.doubt.is_none());
+    results.any(|result| {
+        let run = Run {
+            is_sweeper_prompt: false,
+            ..result.run.clone()
+        };
+        judge(&outcome.baseline, result.name, &run).doubt == Some(Doubt::NotBack)
+    })
+}
+
 fn tried(outcome: &DrillOutcome) -> String {
-    let (calls, done, _) = outcome.progress();
+    let (calls, done) = (outcome.names.len(), outcome.tried());
     let watched = match outcome.quiet {
         Some(quiet) => format!("Watched until no call had come for {}", duration_text(quiet)),
         None if outcome.insight.is_some() => "Watched until all executions had ended".to_owned(),
@@ -262,6 +299,7 @@ pub(super) fn omissions(outcome: &DrillOutcome) -> Vec<String> {
         format!("{} ({reason})", names.collect::<Vec<_>>().join(", "))
     };
     let any = |is: &dyn Fn(&ScenarioResult) -> bool| outcome.results.iter().any(is);
+    let is_untried = |why: Untried| any(&|result| result.untried() == Some(why));
     let limit = duration_text(outcome.hold_limit);
     let pending: Vec<_> = outcome.pending.iter().map(ToString::to_string).collect();
     let more = [
@@ -270,12 +308,14 @@ pub(super) fn omissions(outcome: &DrillOutcome) -> Vec<String> {
         any(&|result| result.run.failed.len() >= OTHER_KEY_TRIES)
             .then(|| format!("an outage of more than {OTHER_KEY_TRIES} tries")),
         (!pending.is_empty()).then(|| format!("{} (the drill ended early)", and(&pending))),
-        any(&|result| result.run.client_waited)
+        is_untried(Untried::ClientWaited)
             .then(|| format!("a client timeout (it waits longer than --hold-limit {limit})")),
-        any(&|result| {
-            result.name.scenario.fault == Injection::Kill && result.run.survived_kill && result.run.trouble.is_none()
-        })
-        .then(|| "killing the process that makes the calls (needs --worker-kill)".to_owned()),
+        is_untried(Untried::ClientLeft)
+            .then(|| "the event again during a call (the client gave up first; lower --hold-limit)".to_owned()),
+        is_untried(Untried::SurvivedKill)
+            .then(|| "killing the process that makes the calls (needs --worker-kill)".to_owned()),
+        is_untried(Untried::LandedEarly)
+            .then(|| "a commit after the sweeper has looked (the client kept retrying until it landed)".to_owned()),
     ];
     more.into_iter()
         .flatten()

@@ -1,8 +1,9 @@
 //! The table of a report: how often each call took effect at worst, under each kind of failure.
 
 use crate::drill::names::distinct;
-use crate::drill::outcome::{DrillOutcome, ScenarioResult};
+use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::{SCENARIOS, ScenarioName};
+use crate::drill::scenario_result::ScenarioResult;
 use crate::drill::verdict::Verdict;
 
 #[derive(Debug)]
@@ -30,6 +31,11 @@ pub(super) struct TableCell {
 }
 
 impl TableCell {
+    /// Returns the count with its word: `2 ✗`.
+    pub(super) fn text(&self) -> String {
+        format!("{} {}", self.count, self.mark()).trim_end().to_owned()
+    }
+
     /// Returns the word beside the count.
     pub(super) fn mark(&self) -> &'static str {
         match self.verdict {
@@ -47,6 +53,7 @@ pub(super) fn table(outcome: &DrillOutcome) -> Table {
         outcome
             .results
             .iter()
+            .filter(|result| result.untried().is_none())
             .map(|result| result.name)
             .chain(outcome.pending.iter().copied())
     };
@@ -71,7 +78,7 @@ pub(super) fn table(outcome: &DrillOutcome) -> Table {
             let results = outcome
                 .results
                 .iter()
-                .filter(|result| result.name.scenario.column == column);
+                .filter(|result| result.name.scenario.column == column && result.untried().is_none());
             let cells = results.flat_map(|result| calls.iter().filter_map(|call| cell(result, *call)));
             cells.min_by_key(|cell| (cell.verdict, usize::MAX - cell.count.max(1), cell.count))
         };

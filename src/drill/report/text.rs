@@ -27,7 +27,9 @@ pub(crate) fn text(outcome: &DrillOutcome, color: bool) -> String {
     for finding in findings(outcome) {
         let advice = &finding.advice;
         out += &format!("\n{}", headline(finding.verdict, &advice.title));
-        let _ = writeln!(out, "  {}", wrapped(&advice.why, 2));
+        for line in advice.why.lines() {
+            let _ = writeln!(out, "  {}", wrapped(line, 2));
+        }
         if !advice.fix.is_empty() {
             let _ = writeln!(out, "  {}", wrapped(&format!("Fix: {}", advice.fix), 2));
         }
@@ -82,10 +84,7 @@ pub(super) fn mark(verdict: Verdict) -> (&'static str, &'static str) {
 }
 
 fn write_table(table: &Table, paint: &dyn Fn(&str, &str) -> String, out: &mut String) {
-    let shown = |cell: &Option<TableCell>| {
-        let text = cell.as_ref().map(|cell| format!("{} {}", cell.count, cell.mark()));
-        text.unwrap_or_default().trim_end().to_owned()
-    };
+    let shown = |cell: &Option<TableCell>| cell.as_ref().map(TableCell::text).unwrap_or_default();
     let width = |(at, title): (usize, &String)| {
         let cells = table.rows.iter().map(|row| shown(&row.cells[at]).width());
         cells.chain([title.width()]).max().unwrap_or_default() + 2

@@ -4,9 +4,10 @@ use std::fmt::Write as _;
 
 use super::escaped;
 use crate::drill::names::{CallName, counted, shortened};
-use crate::drill::outcome::{DrillOutcome, ScenarioResult};
+use crate::drill::outcome::DrillOutcome;
 use crate::drill::request::Request;
 use crate::drill::run::{Try, TryReason};
+use crate::drill::scenario_result::ScenarioResult;
 use crate::drill::state;
 use crate::ledger::{Fate, Outcome};
 
@@ -87,7 +88,7 @@ pub(super) fn write_timeline(outcome: &DrillOutcome, result: &ScenarioResult, pa
     write_hidden(&mut hidden, page);
     tries.for_each(|one| write_try(outcome, result, one, page));
     let end = match run.final_error() {
-        Some(error) => format!("It ended with an error: {}", shortened(&error.text, 200)),
+        Some(error) => format!("It ended with an error: {}", shortened(error.summary(), 200)),
         None => "It reported success.".to_owned(),
     };
     if run.trouble.is_none() && !outcome.baseline.is_async {
@@ -119,7 +120,7 @@ fn write_try(outcome: &DrillOutcome, result: &ScenarioResult, one: &Try, page: &
             let end = result
                 .run
                 .first_end()
-                .map(|end| shortened(&end.text, 200))
+                .map(|end| shortened(end.summary(), 200))
                 .unwrap_or_default();
             format!("The job failed ({end}), so the same {event} came again.")
         }

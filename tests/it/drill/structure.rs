@@ -31,7 +31,7 @@ fn modules() -> BTreeMap<String, String> {
         (path.file_stem().unwrap().to_str().unwrap().to_owned(), text)
     };
     let all = entries(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src/drill")).map(module);
-    all.filter(|(name, _)| name != "mod").collect()
+    all.filter(|(name, _)| name != "mod" && name != "tests").collect()
 }
 
 #[test]
