@@ -23,19 +23,6 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    let command = match Cli::try_parse() {
-        Ok(cli) => cli.into_command(),
-        // The parser repeats a wrong argument as it is, and `report` escapes it.
-        Err(error) if error.use_stderr() && !error.to_string().is_ascii() => {
-            let text = error.to_string().trim_end().trim_start_matches("error: ").to_owned();
-            return CommandOutcome::report(Err(CommandError::Usage(text)), &mut stderr());
-        }
-        Err(error) => {
-            // Help and version are reported here too. If printing fails, there is no other way to report anything.
-            let _ = error.print();
-            return ExitCode::from(if error.use_stderr() { 2 } else { 0 });
-        }
-    };
     let env = &config::environment();
     let (out, err, input) = (&mut stdout(), &mut stderr(), &mut stdin());
     // See https://no-color.org.
@@ -47,6 +34,27 @@ async fn main() -> ExitCode {
         env,
         color,
     };
+    let parsed = Cli::try_parse();
+    if let Some(error) = parsed.as_ref().err().filter(|error| error.use_stderr()) {
+        let arguments: Vec<_> = std::env::args_os().collect();
+        Cli::report_rejected(
+            &arguments,
+            message(error).lines().next().unwrap_or_default(),
+            &mut console,
+        );
+    }
+    let command = match parsed {
+        Ok(cli) => cli.into_command(),
+        // The parser repeats a wrong argument as it is, and `report` escapes it.
+        Err(error) if error.use_stderr() && !error.to_string().is_ascii() => {
+            return CommandOutcome::report(Err(CommandError::Usage(message(&error))), &mut stderr());
+        }
+        Err(error) => {
+            // Help and version are reported here too. If printing fails, there is no other way to report anything.
+            let _ = error.print();
+            return ExitCode::from(if error.use_stderr() { 2 } else { 0 });
+        }
+    };
     let result = match command {
         Command::Serve(flags) => match Config::load(flags.into_values(), env.clone()) {
             Ok(config) => return run_suite(config, env, color).await,
@@ -56,6 +64,11 @@ async fn main() -> ExitCode {
         Command::Ask(question) => question.run(&mut console).await,
     };
     CommandOutcome::report(result, &mut stderr())
+}
+
+/// Returns what is wrong with the arguments.
+fn message(error: &clap::Error) -> String {
+    error.to_string().trim_end().trim_start_matches("error: ").to_owned()
 }
 
 /// How long the program waits at its end for a reader of its last output lines.

@@ -25,6 +25,7 @@ use super::serve::Signals;
 use super::{CommandError, CommandOutcome, Console};
 use crate::deliver::{SignatureScheme, SigningSecret};
 use crate::drill::{self, DrillOptions, DrillOutcome, DrillSet, Subject, Trigger, WorkerCommands};
+use crate::ledger::secrets;
 use crate::terminal::printable_lines;
 
 /// The waits of the demo, whose shop is known to be quick.
@@ -36,13 +37,25 @@ impl Drill {
         if let Some(fix) = &self.fix {
             return fix.run(&self, console).await;
         }
+        let result = self.run_all(console).await;
+        self.conclude(result, console)
+    }
+
+    async fn run_all(&self, console: &mut Console<'_>) -> Result<DrillSet, CommandError> {
+        // If this process is killed, no earlier report must stay in place.
+        self.replace_old_reports("the drill was ended before it had a result")?;
         let target = self.drilled()?;
+        let mut signals = Signals::new()?;
+        let server = UsedServer::find(self, target, console).await?;
+        if server.own.is_none() {
+            console.say(&format!(
+                "Using the ackdrop server at {}.",
+                secrets::clean(&server.client.url)
+            ));
+        }
         for ignored in self.ignored(target) {
             console.say(&format!("ackdrop: {ignored}"));
         }
-        self.check_outputs()?;
-        let mut signals = Signals::new()?;
-        let server = UsedServer::find(&self, target, console).await?;
         let result = self.run_with(target, &server, &mut signals, console).await;
         server.stop().await;
         result
@@ -54,7 +67,7 @@ impl Drill {
         server: &UsedServer,
         signals: &mut Signals,
         console: &mut Console<'_>,
-    ) -> Result<CommandOutcome, CommandError> {
+    ) -> Result<DrillSet, CommandError> {
         let early = || CommandError::Usage("stopped before anything was tried".to_owned());
         let (setup, settings) = tokio::select! {
             prepared = self.prepare(target, server, console) => prepared?,
@@ -63,15 +76,15 @@ impl Drill {
         let options = |trigger| self.options(target, server, &setup, &settings, trigger);
         if let Target::File(_) = target {
             let set = self.drill_files(server, &setup, &options, signals, console).await?;
-            return self.conclude(&set.ok_or_else(early)?, true, console);
+            return set.ok_or_else(early);
         }
         let options = tokio::select! {
             trigger = self.trigger(target, server, &setup, console) => options(trigger?),
             () = signals.next() => return Err(early()),
         };
         let mut set = DrillSet::default();
-        set.add(Subject::default(), run_drill(&options, signals, console).await?);
-        self.conclude(&set, false, console)
+        set.add(Subject::default(), run_drill(&options, signals, console).await);
+        Ok(set)
     }
 
     /// Returns how processes are started, and the signing secret and the sweeper.
@@ -143,32 +156,28 @@ impl Drill {
             skip: self.skip.clone(),
             assumptions: self.assume.clone(),
             fails_on_lost: self.fail_on.is_some(),
-            flags: drill::flags(self.target.url.as_deref(), self.target.scope.as_deref()),
+            flags: drill::flags(self.target.url.as_deref(), self.target.scope.as_deref()) + &self.server_flags(),
             is_demo: self.demo,
             ..DrillOptions::new(server.client.clone(), trigger, CancellationToken::new())
         }
     }
 }
 
-/// Runs one drill and shows its progress. A signal stops it, and cancels `options.stop`.
-async fn run_drill(
-    options: &DrillOptions,
-    signals: &mut Signals,
-    console: &mut Console<'_>,
-) -> Result<DrillOutcome, CommandError> {
+/// Runs one drill and shows its progress, if standard error is open. A signal stops it, and cancels `options.stop`.
+async fn run_drill(options: &DrillOptions, signals: &mut Signals, console: &mut Console<'_>) -> DrillOutcome {
     let (sender, mut steps) = unbounded_channel();
     let mut progress = ProgressDisplay::new();
     let mut run = std::pin::pin!(drill::run(options, &sender));
     let result = loop {
         tokio::select! {
             biased;
-            Some(step) = steps.recv() => progress.show(step, console.err)?,
+            Some(step) = steps.recv() => drop(progress.show(step, console.err)),
             result = &mut run => break result,
             () = signals.next(), if !options.stop.is_cancelled() => options.stop.cancel(),
         }
     };
-    progress.clear(console.err)?;
-    Ok(result.unwrap_or_else(|error| DrillOutcome::of_error(options, &printable_lines(&error.to_string()))))
+    drop(progress.clear(console.err));
+    result.unwrap_or_else(|error| DrillOutcome::of_error(options, &printable_lines(&error.to_string())))
 }
 
 fn signing_secret(text: &str) -> Result<SigningSecret, CommandError> {

@@ -27,6 +27,8 @@ mod target;
 #[cfg(test)]
 mod testing;
 
+use std::ffi::OsString;
+
 use clap::{Parser, Subcommand};
 
 pub use self::console::{CommandError, CommandOutcome, Console};
@@ -98,7 +100,7 @@ pub enum Command {
 /// A command for a running suite.
 #[derive(Debug, Subcommand)]
 pub enum SuiteCommand {
-    /// Find out where your workflow does something twice: it runs again and again, and each time one response is lost
+    /// Find out where your workflow does something twice: it runs again and again, with one failure each time
     Drill(Box<drill::Drill>),
     /// Print the variables that point a program at ackdrop, or run one with them
     Env(env::Env),
@@ -136,6 +138,14 @@ impl Cli {
             Some(GivenCommand::Public(command)) => command,
             Some(GivenCommand::Fix(fix)) => Command::Ask(SuiteCommand::Drill(Box::new(fix.into_drill()))),
             None => Command::Serve(self.flags),
+        }
+    }
+
+    /// Writes the reports that a drill with rejected arguments asks for, so that no earlier ones stay in place.
+    #[doc(hidden)]
+    pub fn report_rejected(arguments: &[OsString], error: &str, console: &mut Console<'_>) {
+        if arguments.get(1).is_some_and(|command| command == "drill") {
+            drill::Drill::conclude_rejected(&arguments[2..], error, console);
         }
     }
 }

@@ -3,11 +3,13 @@
 mod agents;
 mod command;
 mod direct;
+mod exits;
 mod files;
 mod limits;
 mod queues;
 mod released;
 mod reports;
+mod shared_state;
 mod structure;
 mod unmodelled;
 mod urls;

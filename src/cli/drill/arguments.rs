@@ -11,14 +11,14 @@ use super::fix_arguments::Fix;
 use crate::cli::CommandError;
 use crate::cli::target::SuiteTarget;
 use crate::config::duration;
-use crate::drill::{self, Assumption, ScenarioName};
+use crate::drill::{self, Assumption, ScenarioName, quoted};
 use crate::firewall::AllowedPort;
 use crate::input::STDIN;
 use crate::ledger::secrets;
 
 /// The arguments of `ackdrop drill`.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = format!("{EXAMPLES}\n\n{}", drill::scenario_list()))]
 pub struct Drill {
     /// The URL that starts your workflow, such as an n8n webhook; or n8n workflow files and folders, `-` for standard input
     #[arg(value_name = "URL|FILE", conflicts_with = "command")]
@@ -178,6 +178,16 @@ impl Drill {
                 wrong("there is no workflow: give the URL that starts it, a command behind --, or --demo".to_owned())
             }
         }
+    }
+
+    /// Returns the flags that set up the drill's own server, each with a space after it.
+    pub(super) fn server_flags(&self) -> String {
+        let seed = self.seed.iter().map(|file| format!("--seed {} ", quoted(file)));
+        let providers = self
+            .provider
+            .iter()
+            .map(|file| format!("--provider {} ", quoted(&file.to_string_lossy())));
+        seed.chain(providers).collect()
     }
 
     /// Returns the method and the URL of a sweeper that is no command.

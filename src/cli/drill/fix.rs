@@ -31,12 +31,14 @@ fn stopped() -> CommandError {
 
 impl Fix {
     pub(super) async fn run(&self, drill: &Drill, console: &mut Console<'_>) -> Result<CommandOutcome, CommandError> {
+        let output = self.checked_output()?;
+        // If the repair ends early, no earlier proof must stay in place.
+        drill.replace_old_reports("the repair ended before it had a result")?;
         if self.file == STDIN || !matches!(drill.drilled()?, Target::File(file) if !Path::new(file).is_dir()) {
             return Err(CommandError::Usage(
                 "`ackdrop fix` takes the name of one n8n workflow file".to_owned(),
             ));
         }
-        let output = self.checked_output()?;
         let mut signals = Signals::new()?;
         // A proof needs mocks that can be reset and seeded, so a server that the environment names is not used.
         let env = BTreeMap::new();

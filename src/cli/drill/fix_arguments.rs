@@ -88,6 +88,7 @@ impl Fix {
         (drill.file.chosen, drill.file.credentials, drill.file.n8n) =
             (self.workflow.clone(), self.credentials.clone(), self.n8n.clone());
         Drill {
+            html: self.html.clone(),
             fix: Some(self),
             ..drill
         }

@@ -1,64 +1,158 @@
 //! The reports and the exit code of `ackdrop drill`.
 
+use std::ffi::OsString;
+use std::fs::File;
+use std::io::{self, Read as _};
 use std::path::Path;
 
-use super::arguments::Drill;
+use clap::{Args as _, FromArgMatches as _};
+
+use super::arguments::{Drill, Target};
 use crate::cli::assert::junit::{self, Case};
 use crate::cli::{CommandError, CommandOutcome, Console};
-use crate::drill::{DrillSet, Verdict, report};
+use crate::drill::{DrillOutcome, DrillSet, Subject, Verdict, report};
+use crate::input;
+use crate::ledger::secrets;
+use crate::terminal::printable_lines;
 
 type Render = fn(&DrillSet) -> String;
 
-impl Drill {
-    /// Fails before any run if a report has no place.
-    pub(super) fn check_outputs(&self) -> Result<(), CommandError> {
-        let mut files = [&self.html, &self.badge, &self.junit, &self.markdown]
-            .into_iter()
-            .flatten();
-        files.try_for_each(|file| check_folder(file))
-    }
+/// The flags that name a report's file.
+const REPORT_FLAGS: [&str; 4] = ["--html", "--badge", "--junit", "--markdown"];
 
-    /// Writes all reports. It does so also if a drill could not run, so that no earlier report stays in their place.
+impl Drill {
+    /// Writes all reports and decides the exit code. Every drill ends here, also one that could not run.
     pub(super) fn conclude(
         &self,
-        set: &DrillSet,
-        of_files: bool,
+        result: Result<DrillSet, CommandError>,
         console: &mut Console<'_>,
     ) -> Result<CommandOutcome, CommandError> {
-        let only = set
-            .drills()
-            .first()
-            .filter(|_| set.drills().len() == 1)
-            .map(|(_, outcome)| outcome);
-        let error = only.and_then(|outcome| outcome.error());
-        match only {
-            Some(outcome) if self.target.json && !of_files => writeln!(console.out, "{}", report::json(outcome))?,
-            _ if self.target.json => writeln!(console.out, "{}", report::set::json(set))?,
-            _ if error.is_none() => write!(console.out, "{}", report::set::text(set, console.color))?,
+        let set = result.unwrap_or_else(|error| failed(&error.to_string()));
+        let written = self.write_reports(&set, |_| true);
+        let error = match set.drills() {
+            [(_, only)] => only.error(),
+            _ => None,
+        };
+        match self.print(&set, error.is_some(), console) {
+            // A reader that has seen enough, as `head` does, changes no verdict.
+            Err(error) if error.kind() != io::ErrorKind::BrokenPipe => return Err(error.into()),
             _ => {}
         }
-        if let Some(file) = &self.html {
-            write(file, &report::set::html(set))?;
-            writeln!(console.err, "Report:  {}", file.display())?;
+        if let Some(text) = error {
+            return Err(CommandError::Usage(text.to_owned()));
         }
-        let others: [(_, Render); 3] = [
+        written?;
+        if let Some(file) = &self.html {
+            console.say(&format!("Report:  {}", file.display()));
+        }
+        if set.has_failure() {
+            Ok(CommandOutcome::Failure)
+        } else if set.verdict() == Verdict::Inconclusive {
+            Err(CommandError::Usage("the drill is inconclusive".to_owned()))
+        } else {
+            Ok(CommandOutcome::Success)
+        }
+    }
+
+    /// Concludes a drill whose arguments were rejected. Only the flags for reports are read from them.
+    pub(in crate::cli) fn conclude_rejected(arguments: &[OsString], error: &str, console: &mut Console<'_>) {
+        let own = arguments.split(|argument| argument == "--").next().unwrap_or_default();
+        let mut kept = vec![OsString::from("drill")];
+        for (at, argument) in own.iter().enumerate() {
+            let name = argument.to_string_lossy();
+            let value = own
+                .get(at + 1)
+                .filter(|value| !value.to_string_lossy().starts_with('-'));
+            match (name.split_once('='), value) {
+                (Some((flag, _)), _) if REPORT_FLAGS.contains(&flag) => kept.push(argument.clone()),
+                (None, Some(value)) if REPORT_FLAGS.contains(&&*name) => kept.extend([argument.clone(), value.clone()]),
+                _ if name == "--json" => kept.push(argument.clone()),
+                _ => {}
+            }
+        }
+        let command = Self::augment_args(clap::Command::new("drill")).args_override_self(true);
+        if let Ok(drill) = command
+            .try_get_matches_from(kept)
+            .and_then(|matches| Self::from_arg_matches(&matches))
+        {
+            // The caller prints the error.
+            drop(drill.conclude(Err(CommandError::Usage(error.to_owned())), console));
+        }
+    }
+
+    /// Replaces the reports of an earlier drill by ones that give this reason for having no result.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a report has no place, so that no drill is run in vain.
+    pub(super) fn replace_old_reports(&self, reason: &str) -> Result<(), CommandError> {
+        // A pipe or a device would get two reports.
+        let is_old_report = |file: &Path| file.is_file() && !file.starts_with("/dev") && !file.starts_with("/proc");
+        self.write_reports(&failed(reason), is_old_report)
+    }
+
+    /// Writes the wanted files. If one fails, the others are still written.
+    fn write_reports(&self, set: &DrillSet, is_wanted: fn(&Path) -> bool) -> Result<(), CommandError> {
+        let reports: [(_, Render); 4] = [
+            (&self.html, report::set::html),
             (&self.badge, report::set::badge),
             (&self.junit, junit),
             (&self.markdown, report::markdown),
         ];
-        for (file, render) in others {
-            file.iter().try_for_each(|file| write(file, &render(set)))?;
-        }
-        console.out.flush()?;
-        match error {
-            Some(text) => Err(CommandError::Usage(text.to_owned())),
-            None if set.has_failure() => Ok(CommandOutcome::Failure),
-            None if set.verdict() == Verdict::Inconclusive => {
-                Err(CommandError::Usage("the drill is inconclusive".to_owned()))
+        let mut result = Ok(());
+        for (file, render) in reports {
+            let Some(file) = file else { continue };
+            let mut written = check_folder(file).and_then(|()| self.check_is_no_input(file));
+            if written.is_ok() && is_wanted(file) {
+                written = write(file, &render(set));
             }
-            None => Ok(CommandOutcome::Success),
+            result = result.and(written);
         }
+        result
     }
+
+    /// Fails if a report would replace the user's own work, as in `--html workflow.json` with a forgotten file name. No report is JSON.
+    fn check_is_no_input(&self, file: &Path) -> Result<(), CommandError> {
+        if !file.is_file() || file.starts_with("/dev") {
+            return Ok(());
+        }
+        let mut start = Vec::new();
+        drop(File::open(file).and_then(|opened| opened.take(64).read_to_end(&mut start)));
+        let is_json = matches!(start.iter().find(|byte| byte.is_ascii_graphic()), Some(b'{' | b'['));
+        let mut inputs = self
+            .seed
+            .iter()
+            .map(Path::new)
+            .chain(self.provider.iter().map(AsRef::as_ref));
+        if is_json || inputs.any(|input| input == file) {
+            let name = input::name(file);
+            return Err(CommandError::Usage(format!(
+                "{name} is no earlier report, so it is not replaced; name another file"
+            )));
+        }
+        Ok(())
+    }
+
+    fn print(&self, set: &DrillSet, has_error: bool, console: &mut Console<'_>) -> io::Result<()> {
+        let is_of_files = matches!(self.drilled(), Ok(Target::File(_)));
+        match set.drills() {
+            [(_, only)] if self.target.json && !is_of_files => writeln!(console.out, "{}", report::json(only))?,
+            _ if self.target.json => writeln!(console.out, "{}", report::set::json(set))?,
+            _ if has_error => {}
+            _ => write!(console.out, "{}", report::set::text(set, console.color))?,
+        }
+        console.out.flush()
+    }
+}
+
+/// Returns the result of a drill that could not run.
+fn failed(reason: &str) -> DrillSet {
+    let mut set = DrillSet::default();
+    set.add(
+        Subject::default(),
+        DrillOutcome::of_failure(&printable_lines(&secrets::clean(reason))),
+    );
+    set
 }
 
 /// Renders a suite for each drill, and one for what was skipped.
@@ -100,6 +194,6 @@ pub(super) fn write(file: &Path, text: &str) -> Result<(), CommandError> {
     junit::write(file, text).map_err(|error| cannot_write(file, &error))
 }
 
-fn cannot_write(file: &Path, error: &std::io::Error) -> CommandError {
+fn cannot_write(file: &Path, error: &io::Error) -> CommandError {
     CommandError::Usage(format!("cannot write {}: {error}", file.display()))
 }

@@ -325,7 +325,7 @@ impl Pass<'_, '_> {
         });
         let drilled_nodes = earlier.flat_map(|(_, drilled)| drilled.outcome.nodes()).collect();
         options.drilled_nodes = self.series.is_for_repair.then_some(drilled_nodes);
-        let mut outcome = run_drill(&options, self.signals, self.console).await?;
+        let mut outcome = run_drill(&options, self.signals, self.console).await;
         if !self.series.is_for_repair {
             outcome.fix_command = self.fix_command(at, &workflow);
         } else if outcome.error().is_none() {
@@ -382,8 +382,16 @@ impl Pass<'_, '_> {
             .iter()
             .map(|file| quoted(file))
             .chain(chosen.map(|name| format!("--workflow {}", quoted(name))));
+        let assumed = self
+            .series
+            .drill
+            .assume
+            .iter()
+            .map(|one| format!("--assume {} ", quoted(&one.to_string())));
         format!(
-            "ackdrop fix {}",
+            "ackdrop fix {}{}{}",
+            self.series.drill.server_flags(),
+            assumed.collect::<String>(),
             words.chain(shared.cloned()).collect::<Vec<_>>().join(" ")
         )
     }

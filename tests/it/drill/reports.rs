@@ -67,7 +67,8 @@ async fn every_form_agrees_with_the_exit_code() {
             0,
             "✓",
             "safe",
-            r#"failures="0" errors="0" skipped="0""#,
+            // The client outwaits `hang` and `late-commit`.
+            r#"failures="0" errors="0" skipped="2""#,
             "nothing happens twice",
         ),
     ] {
@@ -95,7 +96,7 @@ async fn every_form_agrees_with_the_exit_code() {
         );
         assert!(
             verdict != "safe"
-                || ["Tried: 16 scenarios", "Watched", "Not tried"]
+                || ["Tried: 14 scenarios", "Watched", "Not tried"]
                     .iter()
                     .all(|part| text.contains(part)),
             "{text}"
@@ -239,4 +240,96 @@ async fn a_programs_own_text_stays_text_and_keeps_no_secret() {
     ] {
         assert!(shown.contains(r"no \u{1b}[2J password=[secret:"), "{shown}");
     }
+}
+
+#[tokio::test]
+async fn the_markdown_has_the_table_what_was_assumed_and_what_was_not_tried() {
+    if !is_installed("curl") {
+        return;
+    }
+    let flags = ["--assume", "repeatable=*", "--only", "no-answer", "--markdown", "r.md"];
+    let drilled = drill(&flags, r#"twice slack C1 "Order $0""#).await;
+    let markdown = drilled.file("r.md");
+    for part in [
+        "| | Call | no response |",
+        "**Assumed:** repeatable=",
+        "**Not tried:** all other scenarios",
+    ] {
+        assert!(markdown.contains(part), "{markdown}");
+    }
+    let progress = String::from_utf8_lossy(&drilled.output.stderr);
+    assert!(
+        progress.contains("no duplicate so far") && !progress.contains("once"),
+        "{progress}"
+    );
+}
+
+#[tokio::test]
+async fn the_repeat_command_has_the_seed_and_the_provider_files() {
+    if !is_installed("curl") {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let (seed, provider) = (folder.path().join("my seed.json"), folder.path().join("shop.toml"));
+    std::fs::write(&seed, r#"{"stripe": {"customers": {"cus_1": {}}}}"#).unwrap();
+    let routes = "name = 'shop'\n[[routes]]\nrequest = 'POST /sales'\noperation = 'sales.create'\neffect = 'sale'\n";
+    std::fs::write(&provider, routes).unwrap();
+    let flags = [
+        "--seed",
+        seed.to_str().unwrap(),
+        "--provider",
+        provider.to_str().unwrap(),
+        "--only",
+        "no-answer",
+        "--json",
+    ];
+    let drilled = drill(
+        &flags,
+        r#"call "$A/v1/customers/cus_1" && call "$A/shop/sales" -d order=$0"#,
+    )
+    .await;
+    let found: serde_json::Value = serde_json::from_str(&drilled.text()).unwrap();
+    let repeat = found["findings"][0]["repeat"].as_str().unwrap();
+    let mut shell = tokio::process::Command::new("sh");
+    shell.args(["-c", &repeat.replacen("ackdrop", env!("CARGO_BIN_EXE_ackdrop"), 1)]);
+    shell
+        .current_dir(&drilled.folder)
+        .env("XDG_CACHE_HOME", drilled.folder.path());
+    let output = shell.output().await.unwrap();
+    assert_eq!(output.status.code(), Some(1), "{repeat}: {output:?}");
+}
+
+#[tokio::test]
+async fn calls_have_distinct_names_and_an_invoice_item_is_money() {
+    if !is_installed("curl") {
+        return;
+    }
+    let start = r#"
+        new() { curl -sf -u sk_test_1: "$A/v1/$1" -H "Idempotency-Key: $3" -d "$2" | sed -n 's/^  "id": "\(.*\)",/\1/p' | grep .; }
+        customer=$(new customers description=$0 customer-$0)
+        item() { new invoiceitems "customer=$customer&amount=$1&currency=usd&description=$0" $2; }"#;
+    let script = format!("{start}\nitem 500 first-$0; item 700 a$$ || item 700 b$$");
+    let found = report(&["3:no-answer"], &[], &script).await;
+    let names: Vec<_> = found["calls"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|call| &call["name"])
+        .collect();
+    assert_eq!(
+        names,
+        [
+            "Stripe customer",
+            "Stripe invoice item (500)",
+            "Stripe invoice item (700)"
+        ]
+    );
+    assert_eq!(found["too_often"], serde_json::json!(["billed twice"]), "{found:#}");
+    assert_eq!(found["findings"][0]["category"], "money", "{found:#}");
+    // An item that is deleted again is never billed.
+    let script = format!(
+        r#"{start}
+        item 700 a$0 || {{ item 700 b$0; call -X DELETE "$A/v1/invoiceitems/$(item 700 a$0)"; }}"#
+    );
+    assert_eq!(report(&["2:no-answer"], &[], &script).await["verdict"], "safe");
 }
