@@ -3,6 +3,7 @@
 
 mod anthropic;
 pub mod described;
+mod former;
 mod gemini;
 pub mod google;
 mod hosts;
@@ -23,6 +24,8 @@ use crate::deliver::AllowedHosts;
 use crate::ledger::{JournalLimits, Ledger};
 use crate::net::http::cors::AllowedOrigins;
 use described::{DescribedProvider, Description, StandIns};
+use former::FormerNames;
+pub(crate) use former::RoutedRequest;
 use hosts::HostIndex;
 use scripted::AnyHostModels;
 
@@ -75,6 +78,8 @@ pub struct Mocks {
     hosts: Arc<HostIndex>,
     /// Whether a relay has taken the name of the HTTP provider with this index, which then serves nothing.
     replaced: Arc<[AtomicBool]>,
+    /// What an earlier release called their requests, and which of their hosts it did not mock.
+    pub(crate) former_names: Arc<FormerNames>,
     /// The stand-ins for all other hosts, if they are wanted.
     pub stand_ins: Option<StandIns>,
     /// The scripted model at those hosts.
@@ -110,6 +115,7 @@ impl Mocks {
         Self {
             hosts: Arc::new(HostIndex::new(http.iter().map(|mock| mock.routing_info().hosts))),
             replaced: http.iter().map(|_| AtomicBool::new(false)).collect(),
+            former_names: Arc::new(FormerNames::new(&http, settings.files.len(), settings.stand_in)),
             http: http.into(),
             stand_ins: settings.stand_in.then(|| StandIns::new(ledger.clone())),
             any_host_models: AnyHostModels::default(),
@@ -134,7 +140,7 @@ impl Mocks {
     }
 
     /// Iterates over the HTTP providers that no relay has replaced.
-    fn active(&self) -> impl Iterator<Item = &Arc<dyn HttpMock>> {
+    pub(crate) fn active(&self) -> impl Iterator<Item = &Arc<dyn HttpMock>> {
         let all = self.http.iter().zip(self.replaced.iter());
         all.filter_map(|(mock, replaced)| (!replaced.load(Ordering::Relaxed)).then_some(mock))
     }

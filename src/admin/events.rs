@@ -16,7 +16,7 @@ use tokio::sync::{broadcast, watch};
 use super::query::AdminQuery;
 use super::{AdminContext, AdminError};
 use crate::attempt::{HeldAttempt, HoldEvent, summarize};
-use crate::ledger::{Entry, Fate, Hash, Ledger, MAX_SHOWN_BYTES, Outcome};
+use crate::ledger::{Entry, Fate, FormerName, Hash, Ledger, MAX_SHOWN_BYTES, Outcome};
 
 /// The query parameters that select journal entries.
 struct EventFilter {
@@ -64,9 +64,11 @@ impl EventFilter {
 
     fn accepts(&self, entry: &Entry) -> bool {
         let is = |expected: &Option<String>, value: Option<&str>| expected.is_none() || expected.as_deref() == value;
+        let has_name =
+            is(&self.provider, Some(entry.arrival.provider)) && is(&self.operation, Some(entry.arrival.operation));
+        let is_wanted = |former: &FormerName| former.is(self.provider.as_deref(), self.operation.as_deref());
         is(&self.scope, Some(&entry.scope))
-            && is(&self.provider, Some(entry.arrival.provider))
-            && is(&self.operation, Some(entry.arrival.operation))
+            && (has_name || entry.former_name().is_some_and(is_wanted))
             && is(&self.outcome, entry.outcome.map(Outcome::as_str))
             && is(&self.fate, entry.fate.map(Fate::as_str))
             && is(&self.key, entry.key.as_deref())

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::pipeline::CompleteRequest;
 use super::{OperationKind, ProviderInfo, RequestFacts};
 use crate::faults::{FaultDecision, FaultPoint, FaultStep, MatchFacts, Rules};
-use crate::ledger::{Hash, Outcome};
+use crate::ledger::{FormerName, Hash, Outcome};
 
 /// The request of an attempt and what is known about it.
 #[derive(Debug)]
@@ -41,6 +41,16 @@ impl<R: RequestFacts> AttemptFacts<R> {
     /// Asks the rules: before the commit, or at the commit about its outcome. `true` beside it means the replay of an accepted attempt.
     #[must_use]
     pub fn ask(&self, rules: &Rules, commit: Option<(Outcome, bool)>) -> Option<FaultDecision> {
+        self.ask_renamed(rules, commit, None)
+    }
+
+    /// Asks the rules about an attempt that may have a former name.
+    pub(super) fn ask_renamed(
+        &self,
+        rules: &Rules,
+        commit: Option<(Outcome, bool)>,
+        former_name: Option<FormerName>,
+    ) -> Option<FaultDecision> {
         if rules.are_unused(&self.whole.request_rules) {
             return None;
         }
@@ -67,12 +77,17 @@ impl<R: RequestFacts> AttemptFacts<R> {
             content: self.counted_by(),
             ..MatchFacts::new(self.info.name)
         };
-        rules.ask(point, &facts, &self.whole.request_rules)
+        rules.ask_renamed(point, &facts, former_name, &self.whole.request_rules)
     }
 
     /// Parses the body if a rule has a condition on it. A large one takes long, and [`ask`](Self::ask) has the locks of the rules and the world.
     pub fn prepare(&self, rules: &Rules) {
-        if rules.need_bodies(self.info.name) {
+        self.prepare_for(rules, self.info.name);
+    }
+
+    /// Does the same for the rules that name this provider.
+    pub(super) fn prepare_for(&self, rules: &Rules, provider: &str) {
+        if rules.need_bodies(provider) {
             self.body();
         }
     }

@@ -51,7 +51,9 @@ impl<P: Provider> MockHandler<P> {
             details.path = whole.request.path().map(|path| secrets::clean(path).into_owned());
             details
         });
-        let stored_request = stored_request.with_details(details.clone());
+        let stored_request = stored_request
+            .with_details(details.clone())
+            .with_former_name(handle.former_name());
         let name = identified.name.clone();
         handle.note_late(|facts| facts.request = Some((name, stored_request)));
         let facts = AttemptFacts {
@@ -91,14 +93,14 @@ impl<P: Provider> MockHandler<P> {
         rules: &Rules,
         until: CommitStage,
     ) -> Result<(Option<Committed>, Option<FaultDecision>), Stale> {
-        let id = handle.id();
+        let (id, former_name) = (handle.id(), handle.former_name());
         let decide = |committed: &Committed| AttemptDecision {
             outcome: committed.outcome,
             correlations: self.correlations(),
         };
         let ask = |committed: &Committed| {
             let commit = (committed.outcome, committed.replays_accepted);
-            self.facts.ask(rules, Some(commit))
+            self.facts.ask_renamed(rules, Some(commit), former_name)
         };
         let committing = fault::commit(
             handle,

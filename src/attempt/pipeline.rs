@@ -101,8 +101,12 @@ impl<E: AttemptHandler> AttemptRun<E> {
             return self.commit(None).await;
         }
         handler.facts().prepare(rules);
+        let former_name = self.handle.former_name();
+        if let Some(former) = former_name {
+            handler.facts().prepare_for(rules, former.provider);
+        }
         let asked = fault::ask(&self.handle, |tx| {
-            let fault = handler.facts().ask(rules, None);
+            let fault = handler.facts().ask_renamed(rules, None, former_name);
             if fault.as_ref().is_some_and(FaultDecision::reserves_key) {
                 handler.reserve_at_once(tx, id);
             }

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::Expectation;
 use super::evidence::gather;
-use super::snapshot::CountsSnapshot;
+use super::snapshot::{AttemptCounts, CountsSnapshot};
 use super::subject::Subject;
 use super::wait::Wait;
 use crate::faults::RuleView;
@@ -392,7 +392,7 @@ fn counted_elsewhere(wait: &Wait<'_>, counts_too_few: impl Fn(&Expectation) -> b
     let others = store.scopes().into_iter().filter(|other| other != scope);
     let others: Vec<_> = others
         .take(SCOPES_SEARCHED)
-        .map(|other| (store.snapshot(&other), other))
+        .map(|other| (AttemptCounts::read(store, Some(&other)), other))
         .collect();
     let note = |subject: &Subject| {
         let (snapshot, other) = others.iter().find(|(snapshot, _)| subject.count_in(snapshot) > 0)?;

@@ -4,13 +4,13 @@ use tokio::sync::watch;
 
 use super::{CountSources, Expectation};
 use crate::faults::RuleTotals;
-use crate::ledger::Counts;
-use crate::store::{Scope, Snapshot};
+use crate::ledger::{Counts, RenamedCounts, ScopeCounts};
+use crate::store::{Scope, Snapshot, Store};
 
 /// All counts at one moment. Those of one scope are read under one lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct CountsSnapshot {
-    pub(super) snapshot: Snapshot,
+    pub(super) attempts: AttemptCounts,
     pub(super) faults: RuleTotals,
     /// The number of times that each rule fired. Empty if no expectation needs it.
     pub(super) rules: Vec<u64>,
@@ -19,6 +19,27 @@ pub(super) struct CountsSnapshot {
     due: bool,
     /// The number of changes of the journal, only for the sum of all scopes. After the reset of one scope, that sum could be the same as before.
     revision: Option<u64>,
+}
+
+/// The counts of attempts and effects.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct AttemptCounts {
+    pub(super) snapshot: Snapshot,
+    /// The part of them that has a former name.
+    pub(super) renamed: Vec<RenamedCounts>,
+}
+
+impl AttemptCounts {
+    /// Reads the counts of one scope, or of all.
+    pub(super) fn read(store: &Store, scope: Option<&Scope>) -> Self {
+        let mut renamed = Vec::new();
+        let add_renamed = |counts: &ScopeCounts| renamed.extend(counts.renamed());
+        let snapshot = match scope {
+            Some(scope) => store.snapshot_and(scope, add_renamed),
+            None => store.total_and(add_renamed),
+        };
+        Self { snapshot, renamed }
+    }
 }
 
 /// The subscriptions to all changes of a [`CountsSnapshot`].
@@ -48,7 +69,7 @@ impl CountSources {
             .is_some_and(|(at, _)| at <= self.store.now(None));
         CountsSnapshot {
             due,
-            snapshot: scope.map_or_else(|| self.store.total(), |scope| self.store.snapshot(scope)),
+            attempts: AttemptCounts::read(&self.store, scope),
             faults: self.rules.totals(name),
             rules: rules.into_iter().map(|rule| rule.fired).collect(),
             unmatched: self.unmatched_requests.count(name),
@@ -89,7 +110,7 @@ impl CountsSnapshot {
     /// Returns the number of attempts without an outcome or a fate. Adds one if a task of the suite is due but has not begun.
     pub(super) fn unfinished(&self) -> u64 {
         let mut total = Counts::default();
-        for summary in self.snapshot.providers.values() {
+        for summary in self.attempts.snapshot.providers.values() {
             total.add(&summary.counts);
         }
         total.in_flight.max(total.open) + u64::from(self.due)

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use super::snapshot::CountsSnapshot;
-use crate::ledger::{Counts, Entry, Fate, Outcome};
+use super::snapshot::{AttemptCounts, CountsSnapshot};
+use crate::ledger::{Counts, Entry, Fate, FormerName, Outcome, RenamedCounts};
 use crate::store::Snapshot;
 
 /// The subject that an expectation counts.
@@ -91,10 +91,11 @@ impl Tally {
         }
     }
 
-    fn counts(self, entry: &Entry) -> bool {
+    /// Returns whether an attempt is counted if it has this outcome.
+    fn counts(self, entry: &Entry, actual: Option<Outcome>) -> bool {
         match self {
             Self::Received => true,
-            Self::Outcome(outcome) => entry.outcome == Some(outcome),
+            Self::Outcome(outcome) => actual == Some(outcome),
             Self::InFlight => entry.outcome.is_none(),
             Self::Fate(fate) => entry.fate == Some(fate),
             Self::Open => entry.fate.is_none(),
@@ -110,12 +111,42 @@ impl Subject {
             Self::Unmatched => current.unmatched,
             Self::FaultsArmed => current.faults.armed,
             Self::FaultsFired => current.faults.fired,
-            Self::Attempts { .. } | Self::Effects { .. } => self.count_in(&current.snapshot),
+            Self::Attempts { .. } | Self::Effects { .. } => self.count_in(&current.attempts),
         }
     }
 
     /// Returns the count of attempts or effects. 0 for everything else.
-    pub(super) fn count_in(&self, snapshot: &Snapshot) -> u64 {
+    pub(super) fn count_in(&self, attempts: &AttemptCounts) -> u64 {
+        let renamed = attempts.renamed.iter().map(|part| self.count_only_by_former_name(part));
+        self.count_by_current_name(&attempts.snapshot) + renamed.sum::<u64>()
+    }
+
+    /// Returns how many these attempts add under their former name, beyond those that today's names have counted.
+    fn count_only_by_former_name(&self, part: &RenamedCounts) -> u64 {
+        if !self.is_named_formerly(part.provider, &part.former) {
+            return 0;
+        }
+        let former_counts = part.former.counts(part.counts);
+        let (today, formerly) = match *self {
+            Self::Attempts { tally, .. } => (tally.count(&part.counts), tally.count(&former_counts)),
+            Self::Effects { kind, .. } => {
+                let today = part.effects.get(kind).copied().unwrap_or(0);
+                match part.former.effect {
+                    Some(effect) if effect == kind => (today, former_counts.accepted),
+                    Some(_) => (today, 0),
+                    None => (today, today),
+                }
+            }
+            Self::Unmatched | Self::FaultsArmed | Self::FaultsFired => (0, 0),
+        };
+        if self.is_named(part.provider, part.operation) {
+            formerly.saturating_sub(today)
+        } else {
+            formerly
+        }
+    }
+
+    fn count_by_current_name(&self, snapshot: &Snapshot) -> u64 {
         let providers = &snapshot.providers;
         match *self {
             Self::Attempts {
@@ -150,9 +181,24 @@ impl Subject {
 
     /// Returns whether an attempt is counted.
     pub(super) fn counts(&self, entry: &Entry) -> bool {
+        let is_named = self.is_named(entry.arrival.provider, entry.arrival.operation);
+        let former = self.former_name_of(entry);
+        let former_outcome = former
+            .zip(entry.outcome)
+            .map(|(former, outcome)| former.outcome(outcome));
         match *self {
-            Self::Attempts { tally, .. } => self.concerns(entry) && tally.counts(entry),
-            Self::Effects { kind, .. } => self.concerns(entry) && entry.effects.iter().any(|e| e.kind == kind),
+            Self::Attempts { tally, .. } => {
+                (is_named && tally.counts(entry, entry.outcome))
+                    || (former.is_some() && tally.counts(entry, former_outcome))
+            }
+            Self::Effects { kind, .. } => {
+                let has_effect = entry.effects.iter().any(|effect| effect.kind == kind);
+                let had_effect = |former: &FormerName| match former.effect {
+                    Some(effect) => effect == kind && former_outcome == Some(Outcome::Accepted),
+                    None => has_effect,
+                };
+                (is_named && has_effect) || former.is_some_and(had_effect)
+            }
             Self::FaultsFired => !entry.fired.is_empty(),
             Self::Unmatched | Self::FaultsArmed => false,
         }
@@ -176,12 +222,37 @@ impl Subject {
     }
 
     fn concerns(&self, entry: &Entry) -> bool {
+        self.is_named(entry.arrival.provider, entry.arrival.operation) || self.former_name_of(entry).is_some()
+    }
+
+    /// Returns the former name of an attempt, if the subject uses it.
+    fn former_name_of<'e>(&self, entry: &'e Entry) -> Option<&'e FormerName> {
+        let former = entry.former_name()?;
+        self.is_named_formerly(entry.arrival.provider, former).then_some(former)
+    }
+
+    /// Returns whether the subject includes this operation of this provider.
+    fn is_named(&self, actual_provider: &str, actual_operation: &str) -> bool {
         let matches = |expected: Option<&str>, actual: &str| expected.is_none_or(|expected| expected == actual);
         match *self {
             Self::Attempts {
                 provider, operation, ..
-            } => matches(provider, entry.arrival.provider) && matches(operation, entry.arrival.operation),
-            Self::Effects { provider, .. } => matches(provider, entry.arrival.provider),
+            } => matches(provider, actual_provider) && matches(operation, actual_operation),
+            Self::Effects { provider, .. } => matches(provider, actual_provider),
+            Self::Unmatched | Self::FaultsArmed | Self::FaultsFired => false,
+        }
+    }
+
+    /// Returns whether the subject includes this former name. The sums of today's providers and the totals stay those of `/_stats`.
+    fn is_named_formerly(&self, actual_provider: &str, former: &FormerName) -> bool {
+        match *self {
+            Self::Attempts {
+                provider, operation, ..
+            } => {
+                let is_sum = operation.is_none() && provider.is_none_or(|provider| provider == actual_provider);
+                !is_sum && former.is(provider, operation)
+            }
+            Self::Effects { provider, .. } => former.is(provider, None),
             Self::Unmatched | Self::FaultsArmed | Self::FaultsFired => false,
         }
     }

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use super::facts::MatchFacts;
 use super::view::NearMiss;
 use super::wildcard::WildcardPattern;
-use crate::ledger::{Outcome, secrets};
+use crate::ledger::{FormerName, Outcome, secrets};
 
 /// The number of characters of a value that a near miss shows.
 const SHOWN: usize = 200;
@@ -94,6 +94,39 @@ pub(super) fn check<'r, 'f>(conditions: &'r [Condition], facts: &MatchFacts<'f>)
         });
     }
     first_miss.map_or(Ok(()), Err)
+}
+
+/// Checks all conditions under today's names, and then under the former ones. Of two misses it returns the closer one.
+pub(super) fn check_either_name<'r, 'f>(
+    conditions: &'r [Condition],
+    facts: &MatchFacts<'f>,
+    former_name: Option<FormerName>,
+) -> Result<(), ConditionMiss<'r, 'f>> {
+    let Err(miss) = check(conditions, facts) else {
+        return Ok(());
+    };
+    // A rule for all of today's provider, or for any, keeps to today's outcome.
+    let may_be_former = |condition: &Condition| match condition.field {
+        ConditionField::Provider => !condition.expected.accepts(&condition.field.value_in(facts)),
+        ConditionField::Operation => true,
+        _ => false,
+    };
+    let Some(former) = former_name.filter(|_| conditions.iter().any(may_be_former)) else {
+        return Err(miss);
+    };
+    let former_facts = MatchFacts {
+        provider: former.provider,
+        operation: Some(former.operation),
+        outcome: facts.outcome.map(|outcome| former.outcome(outcome)),
+        ..*facts
+    };
+    check(conditions, &former_facts).map_err(|former_miss| {
+        if former_miss.matched_before > miss.matched_before {
+            former_miss
+        } else {
+            miss
+        }
+    })
 }
 
 /// Returns whether these conditions need the body of this provider's attempts.

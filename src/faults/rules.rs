@@ -17,6 +17,7 @@ use super::rule::{FaultDecision, FaultPoint, FaultStep, RuleSpec};
 use super::view::{NearMiss, RuleTotals, RuleView};
 use super::word::Word as _;
 use super::word::words;
+use crate::ledger::FormerName;
 
 /// The maximum number of rules that the API may arm, and of API rules that are listed.
 pub const MAX_API_RULES: usize = 1_000;
@@ -100,14 +101,42 @@ impl Rules {
         request_rules: &[RequestRule],
         already_matched: &mut MatchedRules,
     ) -> Option<FaultDecision> {
+        self.decide(point, facts, None, request_rules, already_matched)
+    }
+
+    /// Decides like [`ask`](Self::ask), for an attempt that a rule may also match by its former name.
+    pub(crate) fn ask_renamed(
+        &self,
+        point: FaultPoint,
+        facts: &MatchFacts<'_>,
+        former_name: Option<FormerName>,
+        request_rules: &[RequestRule],
+    ) -> Option<FaultDecision> {
+        self.decide(point, facts, former_name, request_rules, &mut MatchedRules::default())
+    }
+
+    fn decide(
+        &self,
+        point: FaultPoint,
+        facts: &MatchFacts<'_>,
+        former_name: Option<FormerName>,
+        request_rules: &[RequestRule],
+        already_matched: &mut MatchedRules,
+    ) -> Option<FaultDecision> {
         if self.are_unused(request_rules) {
             return None;
         }
         let now = (self.clock)();
         let mut set = self.lock();
         let request_decision = set.ask_request_rules(point, facts, request_rules);
-        let installed_decision =
-            set.ask_installed_rules(point, facts, now, request_decision.is_none(), already_matched);
+        let installed_decision = set.ask_installed_rules(
+            point,
+            facts,
+            former_name,
+            now,
+            request_decision.is_none(),
+            already_matched,
+        );
         let decision = request_decision.or(installed_decision);
         if decision.is_some() {
             set.count_fired(facts.scope);
@@ -343,6 +372,7 @@ impl RuleSet {
         &mut self,
         point: FaultPoint,
         facts: &MatchFacts<'_>,
+        former_name: Option<FormerName>,
         now: Instant,
         mut may_win: bool,
         already_matched: &mut MatchedRules,
@@ -353,7 +383,7 @@ impl RuleSet {
                 continue;
             }
             let matched_before = rule.matched;
-            let may_fire = rule.advance(facts);
+            let may_fire = rule.advance(facts, former_name);
             if rule.matched > matched_before {
                 already_matched.0.push(Arc::clone(&rule.id));
             }
@@ -434,8 +464,8 @@ struct InstalledRule {
 
 impl InstalledRule {
     /// Counts the attempt if it matches. Returns whether the rule may fire.
-    fn advance(&mut self, facts: &MatchFacts<'_>) -> bool {
-        match condition::check(&self.spec.conditions, facts) {
+    fn advance(&mut self, facts: &MatchFacts<'_>, former_name: Option<FormerName>) -> bool {
+        match condition::check_either_name(&self.spec.conditions, facts, former_name) {
             Ok(()) => {
                 self.matched += 1;
                 self.spec.on.allows(self.matched)

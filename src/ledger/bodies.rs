@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use bytes::Bytes;
 use sha2::{Digest, Sha256};
 
-use super::RequestDetails;
+use super::{FormerName, RequestDetails};
 
 /// The number of dead references that a queue may always have without a cleanup.
 const MIN_SWEEP: usize = 1_000;
@@ -25,6 +25,7 @@ pub struct StoredBody {
     held: Evictable<StoredBytes>,
     /// What the provider read from the request. Kept only while somebody follows the summaries.
     details: Option<Arc<RequestDetails>>,
+    former_name: Option<Arc<FormerName>>,
 }
 
 #[derive(Debug)]
@@ -42,6 +43,16 @@ impl StoredBody {
     /// Returns what the provider read from the request.
     pub(crate) fn details(&self) -> Option<&RequestDetails> {
         self.details.as_deref()
+    }
+
+    /// Adds the names that an earlier release gave the request.
+    pub(crate) fn with_former_name(self, name: Option<FormerName>) -> Self {
+        let former_name = name.map(Arc::new);
+        Self { former_name, ..self }
+    }
+
+    pub(super) fn former_name(&self) -> Option<&FormerName> {
+        self.former_name.as_deref()
     }
 
     /// Returns the size of the content in bytes.
@@ -215,6 +226,7 @@ impl Bodies {
             hash,
             held,
             details: None,
+            former_name: None,
         }
     }
 

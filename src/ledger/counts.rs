@@ -9,7 +9,7 @@ use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 use super::seen::SeenHashes;
-use super::{Class, Fate, Outcome};
+use super::{Class, Fate, FormerName, Outcome, RenamedCounts};
 
 /// A hash of 128 bits.
 pub type Hash = [u8; 16];
@@ -169,12 +169,13 @@ impl ProviderCounts {
     }
 }
 
-/// The counts of one operation in one scope. All other counts are sums of these.
+/// The counts of one operation in one scope, for attempts with the same former name. All other counts are sums of these.
 #[derive(Debug)]
 struct OperationCounts {
     provider: &'static str,
     class: Class,
     name: &'static str,
+    former: Option<FormerName>,
     counts: Counts,
     duplicates_by: BTreeMap<&'static str, u64>,
     effects: BTreeMap<Cow<'static, str>, u64>,
@@ -216,8 +217,8 @@ struct OpenAttempt {
 #[derive(Debug, Default)]
 pub struct ScopeCounts {
     operations: Vec<OperationCounts>,
-    /// The index in `operations`, by the names of provider and operation.
-    by_name: HashMap<(&'static str, &'static str), usize>,
+    /// The index in `operations`, by the names of provider and operation, and the former name.
+    by_name: HashMap<(&'static str, &'static str, Option<FormerName>), usize>,
     open_attempts: HashMap<u64, OpenAttempt>,
     seen: SeenHashes,
 }
@@ -225,11 +226,24 @@ pub struct ScopeCounts {
 impl ScopeCounts {
     /// Counts the arrival of an attempt.
     pub fn begin(&mut self, id: u64, provider: &'static str, class: Class, operation: &'static str) {
-        let operation = *self.by_name.entry((provider, operation)).or_insert_with(|| {
+        self.begin_renamed(id, provider, class, operation, None);
+    }
+
+    /// Counts the arrival of an attempt that may have a former name.
+    pub(crate) fn begin_renamed(
+        &mut self,
+        id: u64,
+        provider: &'static str,
+        class: Class,
+        operation: &'static str,
+        former: Option<FormerName>,
+    ) {
+        let operation = *self.by_name.entry((provider, operation, former)).or_insert_with(|| {
             self.operations.push(OperationCounts {
                 provider,
                 class,
                 name: operation,
+                former,
                 counts: Counts::default(),
                 duplicates_by: BTreeMap::new(),
                 effects: BTreeMap::new(),
@@ -297,7 +311,7 @@ impl ScopeCounts {
         operation: &'static str,
         correlations: &[Correlation],
     ) -> Option<&'static str> {
-        let index = *self.by_name.get(&(provider, operation))?;
+        let index = *self.by_name.get(&(provider, operation, None))?;
         self.operations[index].correlate(&mut self.seen, correlations)
     }
 
@@ -331,6 +345,19 @@ impl ScopeCounts {
         let mut providers = BTreeMap::new();
         self.add_to(&mut providers);
         providers
+    }
+
+    /// Iterates over the counts of the attempts that have a former name.
+    pub(crate) fn renamed(&self) -> impl Iterator<Item = RenamedCounts> {
+        self.operations.iter().filter_map(|operation| {
+            Some(RenamedCounts {
+                provider: operation.provider,
+                operation: operation.name,
+                former: operation.former?,
+                counts: operation.counts,
+                effects: operation.effects.clone(),
+            })
+        })
     }
 
     /// Adds the counts to those of other scopes.

@@ -9,7 +9,7 @@ use time::OffsetDateTime;
 use time::format_description::BorrowedFormatItem;
 use time::macros::format_description;
 
-use super::{Content, Correlation, Effect, Evictable, Fate, Outcome, StoredBody};
+use super::{Content, Correlation, Effect, Evictable, Fate, FormerName, Outcome, StoredBody};
 
 /// The client and connection of an attempt.
 #[derive(Clone, Copy, Debug)]
@@ -186,6 +186,11 @@ impl Entry {
     #[must_use]
     pub fn closed(&self) -> bool {
         self.outcome.is_some() && self.fate.is_some()
+    }
+
+    /// Returns the names that an earlier release gave the request. The entry has them once the request is recorded.
+    pub(crate) fn former_name(&self) -> Option<&FormerName> {
+        self.request.as_ref()?.former_name()
     }
 
     /// Makes a provider's note, which may quote the request, fit for the journal.

@@ -9,6 +9,7 @@ mod bodies;
 mod counts;
 mod entries;
 mod entry;
+mod former_name;
 mod journal;
 mod outcome;
 mod reply;
@@ -26,6 +27,7 @@ pub use entry::{
     Arrival, Entry, FiredRule, LateFacts, MAX_SHOWN_BYTES, Peer, RecordedContent, RecordedResponse, RelayRecord,
     rfc3339,
 };
+pub(crate) use former_name::{FormerName, RenamedCounts};
 pub use journal::{JournalChange, JournalLimits, Ledger};
 pub use outcome::{Class, Fate, Outcome};
 pub use reply::{Content, RenderBody, Reply};

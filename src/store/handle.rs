@@ -9,7 +9,9 @@ use super::tx::AttemptContext;
 use super::tx::Tx;
 use super::world::{World, WorldState};
 use super::{LateCorrelation, Scope, Shared, Stale, lock};
-use crate::ledger::{Arrival, Correlation, Effect, Entry, Fate, FiredRule, JournalChange, LateFacts, Ledger, Outcome};
+use crate::ledger::{
+    Arrival, Correlation, Effect, Entry, Fate, FiredRule, FormerName, JournalChange, LateFacts, Ledger, Outcome,
+};
 
 /// The outcome of an attempt, as the ledger records it.
 #[derive(Debug)]
@@ -29,6 +31,7 @@ pub struct AttemptHandle {
     generation: u64,
     world_reset: Arc<CancellationToken>,
     id: u64,
+    former_name: Option<FormerName>,
     /// The outcome if the attempt ends without a decision.
     fallback: Outcome,
     decided: bool,
@@ -48,8 +51,13 @@ impl std::fmt::Debug for AttemptHandle {
 
 impl AttemptHandle {
     /// Counts a new attempt, and enters it into the journal.
-    pub(super) fn begin(shared: Arc<Shared>, world: Arc<World>, arrival: Arrival) -> Self {
-        let begun = Self::begin_if(shared, world, arrival, |_| true);
+    pub(super) fn begin(
+        shared: Arc<Shared>,
+        world: Arc<World>,
+        arrival: Arrival,
+        former_name: Option<FormerName>,
+    ) -> Self {
+        let begun = Self::begin_if(shared, world, arrival, former_name, |_| true);
         begun.expect("nothing is against it")
     }
 
@@ -58,6 +66,7 @@ impl AttemptHandle {
         shared: Arc<Shared>,
         world: Arc<World>,
         arrival: Arrival,
+        former_name: Option<FormerName>,
         wanted: impl FnOnce(&mut WorldState) -> bool,
     ) -> Option<Self> {
         let ledger = &shared.ledger;
@@ -68,7 +77,7 @@ impl AttemptHandle {
         let id = ledger.next_id();
         state
             .counts
-            .begin(id, arrival.provider, arrival.class, arrival.operation);
+            .begin_renamed(id, arrival.provider, arrival.class, arrival.operation, former_name);
         let generation = state.generation;
         let world_reset = Arc::clone(&state.world_reset);
         let added = ledger.add_entry(Box::new(Entry {
@@ -103,6 +112,7 @@ impl AttemptHandle {
             generation,
             world_reset,
             id,
+            former_name,
             fallback: Outcome::Incomplete,
             decided: false,
             finished: false,
@@ -120,6 +130,11 @@ impl AttemptHandle {
     #[must_use]
     pub fn generation(&self) -> u64 {
         self.generation
+    }
+
+    /// Returns the names that an earlier release gave the request.
+    pub(crate) fn former_name(&self) -> Option<FormerName> {
+        self.former_name
     }
 
     /// Returns the scope.

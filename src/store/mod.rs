@@ -30,7 +30,7 @@ use time::{Duration, OffsetDateTime};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::ledger::{Arrival, Ledger, ProviderCounts};
+use crate::ledger::{Arrival, FormerName, Ledger, ProviderCounts, ScopeCounts};
 use freeing::Freeing;
 
 pub(crate) use findings::Findings;
@@ -155,7 +155,7 @@ impl Store {
         if !self.make_room() {
             return Err(self.refuse_for_memory());
         }
-        self.begin_anyway(scope, arrival)
+        self.begin_anyway(scope, arrival, None)
     }
 
     /// Counts a request that is refused because the memory is full, and returns the error for it.
@@ -165,12 +165,17 @@ impl Store {
     }
 
     /// Does what [`begin`](Self::begin) does, whether the memory is full or not.
-    pub(crate) fn begin_anyway(&self, scope: &Scope, arrival: Arrival) -> Result<AttemptHandle, NoRoom> {
+    pub(crate) fn begin_anyway(
+        &self,
+        scope: &Scope,
+        arrival: Arrival,
+        former_name: Option<FormerName>,
+    ) -> Result<AttemptHandle, NoRoom> {
         let world = self.world(scope).inspect_err(|_| {
             self.0.worlds.refuse(scope);
             tracing::info!("refused for want of room: scope {scope}");
         })?;
-        Ok(AttemptHandle::begin(Arc::clone(&self.0), world, arrival))
+        Ok(AttemptHandle::begin(Arc::clone(&self.0), world, arrival, former_name))
     }
 
     /// Counts a new attempt of the suite itself, if `wanted` returns true under the world's lock. Makes no world for an unknown scope.
@@ -183,7 +188,7 @@ impl Store {
         // The suite's own attempts are never refused: they do what a client was promised.
         self.make_room();
         let world = self.0.worlds.get(scope)?;
-        AttemptHandle::begin_if(Arc::clone(&self.0), world, arrival, |state| {
+        AttemptHandle::begin_if(Arc::clone(&self.0), world, arrival, None, |state| {
             let now = self.0.now().saturating_add(state.clock);
             wanted(&mut Tx::new(state, now))
         })
@@ -222,8 +227,13 @@ impl Store {
     /// Returns the counts of one scope; those of an unknown scope are zero.
     #[must_use]
     pub fn snapshot(&self, scope: &Scope) -> Snapshot {
+        self.snapshot_and(scope, |_| {})
+    }
+
+    /// Does the same, and lets `read` see the counts at the same moment.
+    pub(crate) fn snapshot_and(&self, scope: &Scope, read: impl FnOnce(&ScopeCounts)) -> Snapshot {
         match self.0.worlds.get(scope) {
-            Some(world) => world.snapshot(),
+            Some(world) => world.snapshot(read),
             None => Snapshot {
                 generation: self.0.worlds.first_generation(),
                 since: self.since(),
@@ -235,10 +245,17 @@ impl Store {
     /// Returns the sum of all counts.
     #[must_use]
     pub fn total(&self) -> Snapshot {
+        self.total_and(|_| {})
+    }
+
+    /// Does the same, and lets `read` see the counts of each scope at the moment at which they are added.
+    pub(crate) fn total_and(&self, mut read: impl FnMut(&ScopeCounts)) -> Snapshot {
         let _no_reset = self.0.resetting.read().unwrap_or_else(PoisonError::into_inner);
         let mut providers: BTreeMap<Arc<str>, ProviderCounts> = BTreeMap::new();
         for world in self.0.worlds.all() {
-            world.lock().counts.add_to(&mut providers);
+            let state = world.lock();
+            state.counts.add_to(&mut providers);
+            read(&state.counts);
         }
         Snapshot {
             generation: self.0.generation.load(Ordering::Relaxed),

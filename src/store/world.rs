@@ -226,8 +226,9 @@ impl World {
         state.counts.is_empty() && !state.touched && state.clock.is_zero()
     }
 
-    pub(crate) fn snapshot(&self) -> Snapshot {
+    pub(crate) fn snapshot(&self, read: impl FnOnce(&ScopeCounts)) -> Snapshot {
         let state = self.lock();
+        read(&state.counts);
         Snapshot {
             generation: state.generation,
             since: state.since,

@@ -218,12 +218,13 @@ async fn attempt(
         line: secrets::clean(&line).into_owned(),
         peer: connection.peer,
     };
+    let former_name = shared.router().former_name(info.name, operation, &head, &route);
     let base_url = base_url(connection, &head, &route);
     let (store, scope) = (&shared.pipeline.store, route.scope.unwrap_or_default());
     let no_room = |error: NoRoom| Ok(own(admin::error(StatusCode::SERVICE_UNAVAILABLE, error.to_string())));
     let admission = match store.make_room() {
         false => Admission::IfKeyIsLive(arrival),
-        true => match store.begin_anyway(&scope, arrival) {
+        true => match store.begin_anyway(&scope, arrival, former_name) {
             Ok(handle) => Admission::Begun(handle),
             Err(error) => return no_room(error),
         },
@@ -255,7 +256,7 @@ async fn attempt(
     let handle = match admission {
         Admission::Begun(handle) => Ok(handle),
         Admission::IfKeyIsLive(arrival) if provider.key(&request).is_some_and(is_live) => {
-            store.begin_anyway(&scope, arrival)
+            store.begin_anyway(&scope, arrival, former_name)
         }
         Admission::IfKeyIsLive(_) => Err(store.refuse_for_memory()),
     };

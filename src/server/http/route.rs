@@ -7,9 +7,10 @@ use http::request;
 
 use super::proxy_port;
 use crate::admin::is_mailpit_path;
-use crate::attempt::HttpMock;
+use crate::attempt::{HttpMock, Operation};
 use crate::faults::merge_slashes;
-use crate::mocks::Mocks;
+use crate::ledger::FormerName;
+use crate::mocks::{Mocks, RoutedRequest};
 use crate::net::http::scope::{credential_scope, header_scope, split_prefix};
 use crate::store::{InvalidScope, Scope};
 
@@ -106,8 +107,30 @@ impl<'m> Router<'m> {
 
     /// Returns the provider that the `Host` header names. So a client can also reach a mocked host by DNS, without the proxy.
     fn host_owner(self, head: &request::Parts) -> Option<&'m Arc<dyn HttpMock>> {
-        let host = head.headers.get(HOST)?.to_str().ok()?;
-        self.mocks.by_host(host.rsplit_once(':').map_or(host, |(name, _)| name))
+        self.mocks.by_host(host_name(head)?)
+    }
+
+    /// Returns the names that an earlier release gave a request to a mock, if they differ from today's.
+    pub(crate) fn former_name(
+        self,
+        provider: &'static str,
+        operation: &'static Operation,
+        head: &request::Parts,
+        route: &Route,
+    ) -> Option<FormerName> {
+        let former_names = &self.mocks.former_names;
+        if !former_names.may_exist_for(provider) {
+            return None;
+        }
+        let host = host_name(head).filter(|_| route.base_path.is_empty());
+        let host = host.map(|host| host.trim_end_matches('.').to_ascii_lowercase());
+        former_names.find(&RoutedRequest {
+            provider,
+            operation,
+            host: host.as_deref(),
+            method: &head.method,
+            path: &route.path,
+        })
     }
 
     /// Returns the scope that a request to the proxy names, by header or else as the proxy's user name. It also applies inside a tunnel.
@@ -116,6 +139,12 @@ impl<'m> Router<'m> {
         let named = header_scope(head).or_else(credential).transpose()?;
         Ok(named.or_else(|| port_scope(head)))
     }
+}
+
+/// Returns the `Host` header without its port.
+fn host_name(head: &request::Parts) -> Option<&str> {
+    let host = head.headers.get(HOST)?.to_str().ok()?;
+    Some(host.rsplit_once(':').map_or(host, |(name, _)| name))
 }
 
 /// Returns the scope of the port that a request came to, if the port has one.

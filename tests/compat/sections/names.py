@@ -23,6 +23,14 @@ ALIASED_RELEASE = COMPAT / "released/d63206b/names.txt"
 # The mocks that no provider file describes. The others in the route tables are reached by path.
 HOSTS = {"google": ["www.googleapis.com"], "openai": ["api.openai.com"]}
 HEADERS = STRIPE | {"PayPal-Request-Id": "r1"}
+# Requests that a release wrongly gave an effect. Only their provider and operation are checked.
+CORRECTED = {
+    # It counted as the deletion of a file named `trash`.
+    "DELETE http://www.googleapis.com/drive/v3/files/trash -",
+    # A request for a token counted as a write if it had no `grant_type`.
+    "POST http://graph.microsoft.com/x1/oauth2/token any",
+    "POST http://graph.microsoft.com/x1/oauth2/v2.0/token any",
+}
 MAX_EXPECTATIONS = 100
 CLIENTS = 4
 
@@ -110,7 +118,7 @@ def failures(server, scope, released, other_names):
         return
     # A generated request may be invalid, and a mock may come to reject it. Then nothing is committed.
     is_newly_rejected = today.outcome == "refused" and released.request not in SAMPLES["requests"]
-    commits = released.outcome == "accepted" and not is_newly_rejected
+    commits = released.outcome == "accepted" and not is_newly_rejected and released.request not in CORRECTED
     expected = [f"{released.provider}.{released.operation}.received == 1", "received == 1"]
     expected.append("faults all fired" if commits else "faults.fired >= 1")
     if commits:
