@@ -218,7 +218,7 @@ impl Builder {
     }
 
     /// Allows clients of the forward proxy to reach this host, or all hosts below it. The proxy refuses all others that the suite does not
-    /// mock.
+    /// mock. A mock is bypassed only at a host that release d63206b did not mock, and not by a wildcard for many services.
     pub fn allow_host(mut self, host: AllowedHost) -> Self {
         self.proxy_hosts.push(host);
         self
@@ -337,6 +337,9 @@ impl Builder {
             mocks: mocks.clone(),
             relays: relays.clone(),
         };
+        for warning in proxy.bypass_warnings() {
+            tracing::warn!("{warning}");
+        }
         let (mut listeners, mut taken) = (Vec::new(), Vec::new());
         for (kind, listen) in std::mem::take(&mut self.listen) {
             match SuiteListener::bind(kind, listen).await {
@@ -385,10 +388,11 @@ impl Builder {
         })
     }
 
-    /// Checks that no host is both allowed and played.
+    /// Checks that no host is both allowed and played, unless its mock was added later and is bypassed.
     fn check_allowed_hosts(&self, mocks: &Mocks) -> Result<(), StartError> {
         let hosts = self.proxy_hosts.iter().filter_map(AllowedHost::single);
-        let played = hosts.filter_map(|host| Some((host, mocks.by_host(host)?))).next();
+        let mut played = hosts.filter_map(|host| Some((host, mocks.by_host(host)?)));
+        let played = played.find(|(host, mock)| !mocks.former_names.is_added_later(mock.routing_info().name, host));
         played.map_or(Ok(()), |(host, mock)| {
             Err(StartError::PlayedHost {
                 host: host.to_owned(),

@@ -19,6 +19,11 @@ impl AllowedHost {
         (!self.below).then_some(&*self.name)
     }
 
+    /// Returns the domain, if this is a wildcard.
+    pub(super) fn domain(&self) -> Option<&str> {
+        self.name.strip_prefix('.').filter(|_| self.below)
+    }
+
     /// Returns whether clients may reach `host`, which must be in lower case.
     #[must_use]
     pub fn allows(&self, host: &str) -> bool {

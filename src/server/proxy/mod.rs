@@ -4,6 +4,7 @@
 //! the hosts that it mocks, both inside the client's TLS if it uses any. Allowed hosts are connected. Any other host is refused without a
 //! DNS look-up.
 
+mod bypass;
 mod connector;
 mod forward;
 mod hosts;
@@ -64,6 +65,7 @@ impl ForwardProxy {
             return HostHandling::Relayed(relay);
         }
         match self.mocks.by_host(&target.host) {
+            Some(mock) if self.bypasses(&**mock, &target.host) => HostHandling::Allowed,
             Some(mock) => HostHandling::Mocked(Arc::clone(mock)),
             None if self.allowed.iter().any(|allowed| allowed.allows(&target.host)) => HostHandling::Allowed,
             None if local.is_some_and(|local| target.is(local)) => HostHandling::Own,

@@ -20,6 +20,23 @@ fn it_prints_where_it_listens_and_is_ready_then() {
 }
 
 #[test]
+fn it_says_which_mocks_the_allowed_hosts_bypass() {
+    let allowed = ["hooks.slack.com", "example.test", "*.supabase.co", "*.amazonaws.com"];
+    let arguments: Vec<_> = allowed.iter().flat_map(|host| ["--allow-host", host]).collect();
+    let (_, _, log) = Served::start(&arguments, &[]).terminate();
+    let warnings: Vec<_> = log.lines().filter(|line| line.contains("--allow-host")).collect();
+    let expected = [
+        "hooks.slack.com bypasses the mock `slack`",
+        "*.supabase.co bypasses the mock `supabase`",
+        "*.amazonaws.com is too broad to bypass the mock `sqs`",
+    ];
+    assert_eq!(warnings.len(), expected.len(), "{log}");
+    for (warning, expected) in warnings.iter().zip(expected) {
+        assert!(warning.contains(expected), "{warning}");
+    }
+}
+
+#[test]
 fn it_ends_within_a_second_whatever_its_clients_do() {
     let served = Served::start(
         &[

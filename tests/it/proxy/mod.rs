@@ -4,6 +4,7 @@ mod absolute;
 mod allowed;
 mod bounds;
 mod endings;
+mod later_mocks;
 mod refused;
 mod relayed;
 mod tunnel;
