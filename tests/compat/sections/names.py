@@ -6,11 +6,12 @@ The requests are those of samples/requests.json, which also has the bodies, and 
 
 import json
 import re
-import tomllib
 from collections import Counter, defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
+
+import tomllib
 
 from server import STRIPE, Server
 
