@@ -32,6 +32,8 @@ CORRECTED = {
     "POST http://graph.microsoft.com/x1/oauth2/token any",
     "POST http://graph.microsoft.com/x1/oauth2/v2.0/token any",
 }
+# Not recorded: 6571c91 lacked this route, took its last segment for an id, and rejected it.
+MISROUTED = "POST /v1/invoices/create_preview charge => stripe invoices.update refused"
 MAX_EXPECTATIONS = 100
 CLIENTS = 4
 
@@ -99,7 +101,7 @@ def record(listing):
     for request in {*SAMPLES["requests"], *generated_requests(listing.source)}:
         counted = send(server, request, "names")
         # Stripe rejected such a request as unknown. It may become a route.
-        if counted and counted.operation != "unrecognized":
+        if counted and counted.operation != "unrecognized" and str(counted) != MISROUTED:
             listing.add(counted)
         server.send("POST", "/_reset")
 
