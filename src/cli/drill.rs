@@ -42,9 +42,12 @@ impl Drill {
     }
 
     async fn run_all(&self, console: &mut Console<'_>) -> Result<DrillSet, CommandError> {
+        let target = self.drilled()?;
+        for ignored in self.ignored(target) {
+            console.say(&format!("ackdrop: {ignored}"));
+        }
         // If this process is killed, no earlier report must stay in place.
         self.replace_old_reports("the drill was ended before it had a result")?;
-        let target = self.drilled()?;
         let mut signals = Signals::new()?;
         let server = UsedServer::find(self, target, console).await?;
         if server.own.is_none() {
@@ -52,9 +55,6 @@ impl Drill {
                 "Using the ackdrop server at {}.",
                 secrets::clean(&server.client.url)
             ));
-        }
-        for ignored in self.ignored(target) {
-            console.say(&format!("ackdrop: {ignored}"));
         }
         let result = self.run_with(target, &server, &mut signals, console).await;
         server.stop().await;

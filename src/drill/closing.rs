@@ -9,7 +9,7 @@ use super::names::{and, times};
 use super::outcome::DrillOutcome;
 use super::scenario::{Injection, ScenarioName};
 use super::scenario_result::{Blockage, ScenarioResult};
-use super::trigger_end::TriggerEnd;
+use super::verdict::Verdict;
 
 impl DrillOutcome {
     /// Returns the first call that the latest closing run did not make.
@@ -27,7 +27,7 @@ impl DrillOutcome {
                 .find_map(|closing| self.unexplained_surplus(closing));
         };
         let end = self.closing_runs.last()?.run.first_end();
-        if let Some(end) = end.filter(|end| TriggerEnd::is_unreachable(end)) {
+        if let Some(end) = end.filter(|end| end.is_unreachable()) {
             let text = format!("After the scenarios, the workflow did not start: {}.", end.summary());
             return Some(Doubt::Disturbed(text));
         }
@@ -35,7 +35,7 @@ impl DrillOutcome {
         let Some(mut cause) = suspects.first().copied().cloned() else {
             let name = self.names[call].phrase();
             let text = format!("A last {} without a fault did not make {name}.", self.event);
-            return Some(Doubt::Varies(text));
+            return (self.verdict() != Verdict::Inconclusive).then_some(Doubt::Varies(text));
         };
         let others = suspects
             .iter()

@@ -302,18 +302,22 @@ impl DrillOutcome {
             .count()
     }
 
-    /// Returns the command that repeats a scenario. A result that depends on the other scenarios needs the whole drill.
-    pub(super) fn repeat(&self, name: ScenarioName) -> String {
-        let needs_others = self.result(name).is_some_and(|result| {
+    /// Returns whether the result of a scenario depends on the other scenarios.
+    pub(super) fn needs_whole_drill(&self, name: ScenarioName) -> bool {
+        self.result(name).is_some_and(|result| {
             let has_other_suspects = result
                 .blockage
                 .as_ref()
                 .is_some_and(|one| !one.other_suspects.is_empty());
             result.is_race || has_other_suspects || (result.is_unsteady && name == ScenarioName::BASELINE)
-        });
+        })
+    }
+
+    /// Returns the command that repeats the result of a scenario.
+    pub(super) fn repeat(&self, name: ScenarioName) -> String {
         match self.arguments.as_str() {
             "" => String::new(),
-            arguments if needs_others => format!("ackdrop drill {}{arguments}", self.selection),
+            arguments if self.needs_whole_drill(name) => format!("ackdrop drill {}{arguments}", self.selection),
             arguments => format!("ackdrop drill --only {name} {arguments}"),
         }
     }

@@ -17,7 +17,7 @@ const FIRST_IMAGE_ONLY: u32 = 3;
 /// The packages of the usual version, as the tests install them. `allowScripts` names those whose scripts npm 12 may run.
 const MANIFEST: &str = include_str!("../../tests/n8n/package.json");
 const LOCK: &str = include_str!("../../tests/n8n/package-lock.json");
-/// Opens a database as the n8n whose program is the argument does. npm reports success even if it has skipped the build of SQLite.
+/// Opens a database as the n8n whose program is the argument does. npm reports success even if it has skipped the build of `sqlite3`.
 const OPEN_DATABASE: &str = "new (require('module').createRequire(process.argv[1])('sqlite3').Database)(':memory:')";
 /// Where an installation has `n8n` and `node`.
 const PROGRAMS: &str = "node_modules/.bin";
@@ -107,7 +107,7 @@ fn check_version(version: &str) -> Result<(), String> {
     ))
 }
 
-/// Fails with what an installation lacks, unless it has n8n, a Node that runs, and SQLite.
+/// Fails with what an installation lacks, unless it has n8n, a Node that runs, and its database driver.
 async fn check(folder: &Path) -> Result<(), &'static str> {
     let programs = folder.join(PROGRAMS);
     let n8n = std::fs::canonicalize(programs.join("n8n")).map_err(|_| "it has no program `n8n`")?;

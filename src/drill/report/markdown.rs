@@ -71,8 +71,10 @@ fn details(outcome: &DrillOutcome) -> String {
         if let Some(flag) = assume {
             out += &code("If it is harmless:", flag);
         }
-        if !outcome.names.is_empty() {
-            out += &code("Repeat:", &outcome.repeat(finding.scenarios[0]));
+        // The whole command would put the event's data into a pull request.
+        let example = finding.scenarios[0];
+        if !outcome.names.is_empty() && !outcome.needs_whole_drill(example) {
+            let _ = writeln!(out, "  Repeat it with `--only {example}`.");
         }
     }
     for (label, text) in remarks(outcome) {

@@ -247,7 +247,11 @@ async fn a_drill_of_a_url_says_first_and_last_that_nothing_is_blocked() {
                 .unwrap();
             let warning = "Direct calls to real services are not blocked: the workflow runs outside the drill.";
             assert!(
-                String::from_utf8_lossy(&output.stderr).starts_with(warning),
+                String::from_utf8_lossy(&output.stderr)
+                    .lines()
+                    .nth(1)
+                    .unwrap()
+                    .starts_with(warning),
                 "{output:?}"
             );
             assert!(String::from_utf8_lossy(&output.stdout).contains(warning), "{output:?}");

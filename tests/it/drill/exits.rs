@@ -154,7 +154,7 @@ async fn a_drill_first_names_the_server_that_it_joins() {
         |b| b,
         async |app: &App| {
             let url = format!("http://{}", app.http());
-            let said = stderr(&drill(&["--url", &url, "--sweep-data", "{}"], "exit 3").await.output);
+            let said = stderr(&drill(&["--url", &url], "exit 3").await.output);
             assert!(
                 said.starts_with(&format!("Using the ackdrop server at {url}.")),
                 "{said}"

@@ -30,10 +30,10 @@ async fn a_repeated_model_call_is_a_cost() {
         return;
     }
     let script = r#"twice json "$A/openai/v1/chat/completions" '{"model": "m", "messages": [{"role": "user", "content": "'$0'"}]}'"#;
-    let found = report(&["1:no-answer"], &[], script).await;
+    let found = report(&["1:no-answer"], &[], &format!("{script} && charge")).await;
     assert_eq!(
         (&found["verdict"], &found["cells"][0]["counts"]),
-        (&json!("safe"), &json!([2])),
+        (&json!("safe"), &json!([2, 1])),
         "{found:#}"
     );
     assert_eq!(found["remarks"][0]["label"], "Cost", "{found:#}");
