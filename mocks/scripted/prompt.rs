@@ -16,8 +16,9 @@ pub(crate) struct Prompt {
     pub(crate) tools: Vec<Tool>,
     pub(crate) choice: ToolChoice,
     pub(crate) history: History,
-    /// The text that followed the last call of a tool.
+    /// The text of the first message after the last call of a tool.
     pub(super) result: String,
+    has_result: bool,
     /// Whether that result is marked as an error.
     pub(super) is_error: bool,
     /// Whether a user's message is among the new ones.
@@ -109,8 +110,11 @@ impl Prompt {
 
     /// Adds the next message.
     pub(crate) fn hear(&mut self, message: Message) {
-        self.result.clone_from(&message.text);
-        self.is_error = message.reports_failure;
+        // An agent may add a reminder after the result.
+        if !self.has_result {
+            self.result.clone_from(&message.text);
+            (self.is_error, self.has_result) = (message.reports_failure, true);
+        }
         if message.is_users {
             self.history = History::default();
             self.has_user_message = true;
@@ -123,6 +127,7 @@ impl Prompt {
         for (name, arguments) in message.calls {
             self.history.add_call(name, arguments);
             self.result.clear();
+            (self.is_error, self.has_result) = (false, false);
         }
     }
 
@@ -165,5 +170,27 @@ impl Prompt {
             ToolChoice::Required => self.tools.is_empty(),
             ToolChoice::Named(name) => self.tools.iter().all(|tool| tool.name != *name),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Message, Prompt};
+
+    #[test]
+    fn a_reminder_after_a_result_is_not_the_result() {
+        let mut prompt = Prompt::default();
+        let text = |text: &str| Message {
+            text: text.to_owned(),
+            ..Message::default()
+        };
+        prompt.hear(text("Send the receipt."));
+        prompt.hear(Message {
+            calls: vec![("send".to_owned(), serde_json::json!({}))],
+            ..Message::default()
+        });
+        prompt.hear(text("Timed out."));
+        prompt.hear(text("Steps left: 7"));
+        assert_eq!(prompt.result, "Timed out.");
     }
 }

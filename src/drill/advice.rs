@@ -292,10 +292,19 @@ fn for_blockage(outcome: &DrillOutcome, result: &ScenarioResult, call: usize) ->
             and(&others)
         );
     }
+    let mut fix = "Look for what the failed run has left behind, such as a lock. Let it end with its process or expire, and clear it before the next drill.".to_owned();
+    if let Some(error) = outcome
+        .closing_runs
+        .last()
+        .and_then(|closing| closing.run.final_error())
+    {
+        why += &format!(" It failed twice, with {}.", error.summary());
+        fix += " If the workflow recovers by itself, as a circuit breaker does, shorten that time or raise --quiet above it.";
+    }
     Advice {
         title: "Later events no longer get through".to_owned(),
         why,
-        fix: "Look for what the failed run has left behind, such as a lock. Let it end with its process or expire, and clear it before the next drill.".to_owned(),
+        fix,
         assume: None,
     }
 }

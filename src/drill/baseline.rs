@@ -240,7 +240,7 @@ impl Baseline {
         self.run.reason_of(self.calls[call].request.id) == TryReason::Sweep
     }
 
-    /// Returns whether a request of a run is a try of this call.
+    /// Returns whether a request of a run resembles this call more than any other of its operation.
     pub(super) fn is_try_of(&self, call: usize, request: &Request, run: &str) -> bool {
         self.nearest(request, run).contains(&self.calls[call].position)
     }

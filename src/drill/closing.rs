@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use super::doubt::Doubt;
 use super::names::{and, times};
 use super::outcome::DrillOutcome;
+use super::request::Request;
 use super::scenario::{Injection, ScenarioName};
 use super::scenario_result::{Blockage, ScenarioResult};
 use super::verdict::Verdict;
@@ -54,12 +55,18 @@ impl DrillOutcome {
     /// Returns the id of the request with which a run first came as far as a call.
     fn arrival(&self, result: &ScenarioResult, call: usize) -> Option<u64> {
         let run = &result.run;
-        let is_try = |request: &&_| self.baseline.is_try_of(call, request, &run.id);
-        run.requests
+        let is_alert = |request: &Request| {
+            result
+                .judgement
+                .extras
+                .iter()
+                .any(|extra| extra.request.id == request.id)
+        };
+        let mut tries = run
+            .requests
             .iter()
-            .map(|request| &**request)
-            .find(is_try)
-            .map(|request| request.id)
+            .filter(|request| self.baseline.is_try_of(call, request, &run.id));
+        tries.find(|request| !is_alert(request)).map(|request| request.id)
     }
 
     /// Returns the scenarios after which no event came as far as a call, the likeliest cause first.
@@ -98,6 +105,7 @@ impl DrillOutcome {
             let names: Vec<_> = blocked.iter().map(ToString::to_string).collect();
             let why = format!("no {} got through after {}", self.event, cause.name);
             self.omitted.push((and(&names), why));
+            self.blocked = blocked;
         }
     }
 

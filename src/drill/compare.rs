@@ -91,6 +91,11 @@ fn candidates(baseline: &Baseline, effect: &Effect, run: &str) -> Vec<(usize, Sc
             .collect()
     };
     match effect.change.category {
+        // Each turn of an agent has more messages than the one before, whatever they say.
+        Category::Cost if effect.request.summary.model.is_some() => with(&|expected| {
+            let fields = &expected.effect.request.summary.fields;
+            fields.keys().eq(effect.request.summary.fields.keys())
+        }),
         // A second payment is one, wherever it is made.
         Category::Money | Category::Cost => with(&|_| true),
         category => {

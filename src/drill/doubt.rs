@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::baseline::Baseline;
 use super::request::Request;
-use super::run::{Run, Trouble};
+use super::run::{Run, Trouble, TryReason};
 use super::scenario::{Injection, Redelivery, ScenarioName};
 use super::state::Effect;
 use super::trigger_end::EndKind;
@@ -77,6 +77,14 @@ pub(super) fn of_run(name: ScenarioName, run: &Run) -> Option<Doubt> {
     disturbance(name, run)
         .map(Doubt::Disturbed)
         .or((!run.fired).then_some(Doubt::NotFired))
+}
+
+/// Returns a doubt if an event was to come again after a success, but only its second delivery did the work.
+pub(super) fn of_redelivery(baseline: &Baseline, name: ScenarioName, run: &Run) -> Option<Doubt> {
+    let again = run.tries.iter().find(|one| one.reason == TryReason::AfterSuccess)?;
+    let first_work = run.requests.iter().find(|request| request.is_work())?;
+    let works_at_once = !baseline.is_async && !baseline.calls.is_empty() && !baseline.is_swept(0);
+    (name.call.is_none() && works_at_once && first_work.id > again.after).then_some(Doubt::NotFired)
 }
 
 /// Describes a failure in a run that no rule caused.

@@ -1,13 +1,15 @@
 //! Whether a failed job has shown what it does next. A queue or an outbox may retry it long after the drill has ended.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::assumption::{Assumed, is_assumed};
 use super::baseline::Baseline;
 use super::compare::Comparison;
 use super::request::Request;
-use super::run::Run;
+use super::run::{Run, TryReason};
 use super::scenario::{Injection, ScenarioName};
+use super::signature::words;
 use super::state::Effect;
 use crate::ledger::Outcome;
 use crate::ledger::summary::Category;
@@ -28,36 +30,48 @@ pub(super) fn backlog(baseline: &Baseline, run: &Run, call: usize) -> Option<Bac
         Some(Backlog::Outbox)
     } else if baseline.is_async {
         Some(Backlog::Queue)
-    } else if baseline.has_named_sweeper && !run.is_sweeper_prompt && run.final_error().is_none() {
+    } else if baseline.has_named_sweeper && run.final_error().is_none() {
         Some(Backlog::Sweeper)
     } else {
         None
     }
 }
 
-/// Returns whether a job has shown what it does after its failure: it went on, began again, or handed over to a person.
-pub(super) fn is_back(baseline: &Baseline, name: ScenarioName, run: &Run, comparison: &Comparison) -> bool {
+/// What a job has shown after its failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Sequel {
+    /// It came back to the failed call or handed over to a person, or nothing can retry it later.
+    Seen,
+    /// It went on without the failed call, or a prompt sweeper left it alone. The drill assumes that no retry follows.
+    PassedOver,
+    /// A retry may still come.
+    Unknown,
+}
+
+pub(super) fn sequel(baseline: &Baseline, name: ScenarioName, run: &Run, comparison: &Comparison) -> Sequel {
     let Some(call) = name.faulted_call().filter(|_| !run.failed.is_empty()) else {
-        return true;
+        return Sequel::Seen;
     };
     let Some(backlog) = backlog(baseline, run, call) else {
-        return true;
+        return Sequel::Seen;
     };
     let has_failed_again = has_failed_again(name, run);
-    let has_resumed = match backlog {
-        Backlog::Queue => has_gone_on(baseline, run, call, comparison),
-        Backlog::Outbox | Backlog::Sweeper => has_returned_to(baseline, run, call, comparison),
-    };
     // It was retried, and a further retry could repeat only what is harmless to repeat.
     let is_harmless = (has_failed_again || run.failed.len() > 1)
         && (0..=call).all(|earlier| baseline.is_repeatable(earlier))
         && (backlog == Backlog::Queue || comparison.found.iter().all(|found| !found.is_empty()));
     let endpoint = &baseline.calls[call].request.summary.endpoint;
-    (has_resumed && !has_failed_again)
+    let is_seen = (has_returned_to(baseline, run, call, comparison) && !has_failed_again)
         || is_harmless
         || run.sweeper_alerted
         || comparison.extras.iter().any(is_final_alert)
-        || is_assumed(&baseline.assumptions, Assumed::NotRetried, endpoint)
+        || is_assumed(&baseline.assumptions, Assumed::NotRetried, endpoint);
+    match backlog {
+        _ if is_seen => Sequel::Seen,
+        Backlog::Queue if has_gone_on(baseline, run, call, comparison) && !has_failed_again => Sequel::PassedOver,
+        Backlog::Sweeper if run.is_sweeper_prompt => Sequel::PassedOver,
+        _ => Sequel::Unknown,
+    }
 }
 
 /// Returns whether the last thing that a job did was a retry that failed, too.
@@ -92,8 +106,9 @@ fn has_gone_on(baseline: &Baseline, run: &Run, call: usize, comparison: &Compari
 /// Returns whether the failed call itself was retried or looked up. Other calls show nothing, because each row has a retry of its own.
 fn has_returned_to(baseline: &Baseline, run: &Run, call: usize, comparison: &Comparison) -> bool {
     let provider = &baseline.calls[call].request.provider;
-    // The last sweep of the baseline has no work left, so what it reads says nothing about a job.
-    let idle_after = baseline.run.tries.last().map_or(0, |sweep| sweep.after);
+    // The last sweep of the baseline has no work left, so what it reads says nothing about a job. Nor does what a worker polls.
+    let idle_sweep = baseline.run.tries.iter().rfind(|one| one.reason == TryReason::Sweep);
+    let idle_after = idle_sweep.map_or(0, |sweep| sweep.after);
     let is_routine = |request: &Request| {
         baseline
             .run
@@ -105,16 +120,24 @@ fn has_returned_to(baseline: &Baseline, run: &Run, call: usize, comparison: &Com
         let is_read = request.outcome == Some(Outcome::Read) && request.provider == *provider;
         is_read && (request.mentions(&run.id) || !is_routine(request))
     };
-    let is_retry = |request: &Request| request.is_work() && baseline.is_try_of(call, request, &run.id);
-    // A retry may have other words, or go to another provider.
+    let is_retry =
+        |request: &Request| request.is_work() && !request.wrote() && baseline.is_try_of(call, request, &run.id);
+    // A retry that wrote is among the effects, even if it has other words or goes to another provider.
     let mut effects = comparison.found[baseline.calls[call].main].iter();
     after_failure(run).any(|request| is_look_up(request) || is_retry(request))
         || effects.any(|effect| effect.request.id > run.failed_after)
 }
 
 fn is_final_alert(extra: &Effect) -> bool {
-    let words = extra.signature.words();
-    let has = |wanted: &str| wanted.split(' ').any(|word| words.contains(word));
-    let announces_retry = has("retry retrying retried again attempt") && !has("not no never t manually gave giving");
-    extra.change.category == Category::Message && !announces_retry
+    let has = |words: &BTreeSet<String>, wanted: &str| wanted.split(' ').any(|word| words.contains(word));
+    // In "Could not send it. Will retry.", the negation is not about the retry.
+    let fields = extra.change.fields.as_ref().unwrap_or(&extra.request.summary.fields);
+    let mut clauses = fields
+        .values()
+        .flat_map(|text| text.split(['.', ',', ';', ':', '!', '\n']))
+        .map(words);
+    let announces_retry =
+        clauses.any(|clause| has(&clause, "retry retrying retried again attempt") && !has(&clause, "not no never t"));
+    let has_given_up = has(&extra.signature.words(), "manually gave giving");
+    extra.change.category == Category::Message && (has_given_up || !announces_retry)
 }

@@ -126,7 +126,8 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
             };
             let mut why = evidence(outcome, example, duplicate);
             // The headline has the highest count, so a finding must say where that was seen.
-            if let Some((worst, _)) = duplicates().find(|(_, duplicate)| duplicate.count == most && most > 2) {
+            let is_told = most <= 2 || (cause == Cause::Race && duplicate.count == most);
+            if let Some((worst, _)) = duplicates().find(|(_, duplicate)| duplicate.count == most && !is_told) {
                 why += &format!(" In {}, it happens {}.", worst.name, times(most));
             }
             (

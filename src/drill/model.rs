@@ -102,8 +102,11 @@ fn turns(run: &Run) -> impl Iterator<Item = (u64, &ModelTurn)> {
     requests.filter_map(|request| Some((request.id, request.summary.model.as_ref()?)))
 }
 
+/// Iterates over the turns that call a tool or follow one. A forced first call shows only in the turn after it.
 fn tool_calls(run: &Run) -> impl Iterator<Item = &ModelTurn> {
-    turns(run).map(|(_, turn)| turn).filter(|turn| turn.calls.is_some())
+    turns(run)
+        .map(|(_, turn)| turn)
+        .filter(|turn| turn.calls.is_some() || turn.follows.is_some())
 }
 
 fn called_tools(run: &Run) -> Vec<String> {

@@ -38,6 +38,8 @@ pub(crate) struct DrillOutcome {
     pub(super) closing_runs: Vec<ScenarioResult>,
     /// The scenarios that were planned and have not run.
     pub(super) pending: Vec<ScenarioName>,
+    /// The scenarios whose event did not get through, because of what an earlier one had left behind.
+    pub(super) blocked: Vec<ScenarioName>,
     /// What was left out, each with the reason.
     pub(super) omitted: Vec<(String, String)>,
     /// What the verdict takes for granted about a model that calls tools.
@@ -304,13 +306,12 @@ impl DrillOutcome {
 
     /// Returns whether the result of a scenario depends on the other scenarios.
     pub(super) fn needs_whole_drill(&self, name: ScenarioName) -> bool {
-        self.result(name).is_some_and(|result| {
-            let has_other_suspects = result
-                .blockage
-                .as_ref()
-                .is_some_and(|one| !one.other_suspects.is_empty());
-            result.is_race || has_other_suspects || (result.is_unsteady && name == ScenarioName::BASELINE)
-        })
+        let is_of_closing_run = |result: &ScenarioResult| {
+            let has_late_doubt = matches!(self.doubt, Some(Doubt::Varies(_) | Doubt::Aborted(_)));
+            name == ScenarioName::BASELINE && (result.is_unsteady || has_late_doubt)
+        };
+        self.result(name)
+            .is_some_and(|result| result.is_race || result.blockage.is_some() || is_of_closing_run(result))
     }
 
     /// Returns the command that repeats the result of a scenario.

@@ -70,6 +70,12 @@ pub(super) struct Try {
     pub(super) ended_after: Option<u64>,
 }
 
+impl Try {
+    fn is_running_at(&self, request: u64) -> bool {
+        self.after < request && self.ended_after.is_none_or(|last| request <= last)
+    }
+}
+
 /// Why the workflow was started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TryReason {
@@ -119,7 +125,7 @@ impl Run {
     /// Returns why the try was started that sent a request.
     pub(super) fn reason_of(&self, request: u64) -> TryReason {
         let started = || self.tries.iter().filter(|one| one.after < request);
-        let running = || started().filter(|one| one.ended_after.is_none_or(|last| request <= last));
+        let running = || started().filter(|one| one.is_running_at(request));
         // Once the client of a held call has given up, a repeat may be its own retry. So the redelivery is not blamed without evidence.
         let has_given_up = !self.failed.is_empty() && request > self.failed_after;
         let is_likely = |one: &&Try| one.reason != TryReason::WhileHeld || !has_given_up;
@@ -133,11 +139,14 @@ impl Run {
         request.mentions(&self.id) && !self.shared_requests.contains(&request.id)
     }
 
-    /// Returns whether the sweeper wrote, or tried to, after a call of this run had failed.
+    /// Returns whether the sweeper wrote, or tried to, after a call of this run had failed. That may be the sweep of another run.
     pub(super) fn has_swept_after_failure(&self) -> bool {
+        let is_during_delivery = |request: u64| {
+            let mut deliveries = self.tries.iter().filter(|one| one.reason != TryReason::Sweep);
+            deliveries.any(|one| one.is_running_at(request))
+        };
         let mut later = self.requests.iter().filter(|request| request.id > self.failed_after);
-        !self.failed.is_empty()
-            && later.any(|request| request.is_work() && self.reason_of(request.id) == TryReason::Sweep)
+        !self.failed.is_empty() && later.any(|request| request.is_work() && !is_during_delivery(request.id))
     }
 
     /// Returns whether the try ended with an error during which a request arrived.

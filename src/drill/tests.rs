@@ -219,10 +219,14 @@ fn the_last_scenario_that_got_through_is_blamed_for_the_later_events() {
         ("1:killed", run(4).sends_receipt().loses_response()),
         ("1:hang", run(5).without_fault()),
         ("twins", run(6)),
-        ("baseline", run(7)),
+        ("baseline", run(7).mails("ops@example.com", "The mailer is locked")),
     ];
     let omitted = "1:hang and twins (no order got through after 1:killed)";
-    let report = expect(&outcome(baseline(Run::sends_receipt), runs), "lost", &[omitted]);
+    let report = expect(
+        &outcome(baseline(Run::sends_receipt), runs),
+        "lost",
+        &[omitted, "kept the drill from trying 2 scenarios"],
+    );
     assert_eq!(report["findings"].as_array().unwrap().len(), 1);
     assert_eq!(report["findings"][0]["scenarios"], serde_json::json!(["1:killed"]));
 }
@@ -307,7 +311,7 @@ fn a_sweeper_that_takes_up_no_failed_job_may_do_so_later() {
     expect(
         &outcome(sweeper(), runs),
         "safe",
-        &["the sweeper leaves alone is not retried"],
+        &["its sweeper passes over is not retried"],
     );
 }
 
@@ -400,4 +404,43 @@ fn a_fault_that_did_not_happen_as_told_is_not_counted_as_tried() {
         .into_iter()
         .filter_map(|(_, element)| element);
     assert_eq!(skipped.map(|(element, ..)| element).collect::<Vec<_>>(), ["skipped"; 2]);
+}
+
+#[test]
+fn a_queued_job_that_goes_on_without_its_failed_call_is_an_assumption() {
+    let mut queue = baseline(|run| run.sends_receipt().mails("seller@example.com", "Sold {run}"));
+    queue.is_async = true;
+    let goes_on = run(3)
+        .sends_receipt()
+        .loses_response()
+        .mails("seller@example.com", "Sold {run}");
+    expect(
+        &outcome(queue, vec![("1:no-answer", goes_on)]),
+        "safe",
+        &["passes over is not retried later"],
+    );
+}
+
+#[test]
+fn a_negation_in_another_sentence_does_not_cancel_an_announced_retry() {
+    for (alert, verdict) in [
+        ("Could not send {run}. Will retry in 15 minutes.", "inconclusive"),
+        ("Could not send {run}. We will not retry.", "safe"),
+    ] {
+        let mut queue = baseline(Run::sends_receipt);
+        queue.is_async = true;
+        let alerts = run(3).sends_receipt().loses_response().mails("ops@example.com", alert);
+        expect(&outcome(queue, vec![("1:no-answer", alerts)]), verdict, &[]);
+    }
+}
+
+#[test]
+fn an_event_has_not_come_again_after_a_success_if_its_first_delivery_did_nothing() {
+    let swallowed = run(3).ends().starts(TryReason::AfterSuccess).sends_receipt();
+    let runs = vec![("redelivered-later", swallowed)];
+    expect(
+        &outcome(baseline(Run::sends_receipt), runs),
+        "inconclusive",
+        &["never fired"],
+    );
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::baseline::Baseline;
 use super::compare::{compare, count};
 use super::doubt::{self, Doubt};
-use super::failed_job;
+use super::failed_job::{self, Sequel};
 use super::recalculation::recalculated_call;
 use super::request::Request;
 use super::run::{Run, TryReason};
@@ -55,6 +55,8 @@ pub(super) struct Judgement {
     pub(super) extras: Vec<Effect>,
     /// Whether a person was told, by an alert or a final error.
     pub(super) is_reported: bool,
+    /// Whether the verdict takes for granted that the failed call is not retried later.
+    pub(super) assumes_no_retry: bool,
 }
 
 /// Something that exists too often.
@@ -117,7 +119,8 @@ pub(super) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judge
             _ => judgement.add_repeat(Some(call), found, count),
         }
     }
-    let is_back = failed_job::is_back(baseline, name, run, &comparison);
+    let sequel = failed_job::sequel(baseline, name, run, &comparison);
+    judgement.assumes_no_retry = sequel == Sequel::PassedOver;
     judgement.extras = comparison.extras;
     judgement
         .extras
@@ -141,7 +144,8 @@ pub(super) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judge
     };
     let is_silent = judgement.loss == Some(Loss::Silent);
     judgement.doubt = doubt::of_run(name, run)
-        .or((!is_back).then_some(Doubt::NotBack))
+        .or((sequel == Sequel::Unknown).then_some(Doubt::NotBack))
+        .or(doubt::of_redelivery(baseline, name, run))
         .or(judgement.doubt.take())
         .or_else(|| doubt::unknown_extra(baseline, &judgement.extras, failed_call, is_silent))
         .or_else(|| recalculated_call(baseline, run).map(Doubt::Recalculated));

@@ -37,5 +37,10 @@ pub(crate) fn test_cases(outcome: &DrillOutcome) -> Vec<TestCase> {
         .pending
         .iter()
         .map(|name| (title(*name), Some(("error", "not tried".to_owned(), why.to_owned()))));
-    run.chain(pending).collect()
+    let why = "Its event did not get through, because of what an earlier scenario had left behind.";
+    let blocked = outcome
+        .blocked
+        .iter()
+        .map(|name| (title(*name), Some(("skipped", "not tried".to_owned(), why.to_owned()))));
+    run.chain(pending).chain(blocked).collect()
 }

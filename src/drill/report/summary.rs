@@ -7,12 +7,12 @@ use crate::drill::network;
 use crate::drill::options::duration_text;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::repeats::repeated_writes;
-use crate::drill::run::{Run, Trouble};
+use crate::drill::run::Trouble;
 use crate::drill::scenario::{Redelivery, ScenarioName};
 use crate::drill::scenario_result::ScenarioResult;
 use crate::drill::scenario_result::Untried;
 use crate::drill::unmodelled::OpenCalls;
-use crate::drill::verdict::{Loss, Verdict, judge};
+use crate::drill::verdict::{Loss, Verdict};
 use crate::ledger::Outcome;
 use crate::ledger::summary::Category;
 use crate::terminal::printable;
@@ -54,6 +54,10 @@ pub(in crate::drill) fn sentence(outcome: &DrillOutcome) -> String {
         Verdict::Inconclusive => {
             format!("Inconclusive: the drill cannot tell whether one {event} is done only once.")
         }
+        Verdict::Lost if !outcome.blocked.is_empty() => format!(
+            "The work for one {event} can be lost. That kept the drill from trying {}.",
+            counted(outcome.blocked.len(), "scenario")
+        ),
         Verdict::Lost => format!("The work for one {event} can be lost. Nothing happened twice."),
         Verdict::Review | Verdict::Safe => {
             format!(
@@ -246,31 +250,18 @@ pub(super) fn assumptions(outcome: &DrillOutcome) -> Vec<String> {
     let unread = distinct(open.harmless().map(|endpoint| endpoint.replace(&baseline.run.id, "*")));
     let unread =
         (!unread.is_empty()).then(|| format!("not modelled, and its response decides nothing: {}", and(&unread)));
+    let is_assumed =
+        |result: &ScenarioResult| result.judgement.assumes_no_retry && result.verdict() > Verdict::Inconclusive;
+    let passed_over = outcome.results.iter().any(is_assumed);
+    let passed_over =
+        passed_over.then(|| "a failed call that the job or its sweeper passes over is not retried later".to_owned());
     harmless
         .into_iter()
         .chain(unread)
         .chain(outcome.model_assumptions.clone())
-        .chain(
-            relies_on_prompt_sweeper(outcome)
-                .then(|| "a failed job that the sweeper leaves alone is not retried later".to_owned()),
-        )
+        .chain(passed_over)
         .chain(baseline.assumptions.iter().map(ToString::to_string))
         .collect()
-}
-
-/// Returns whether a result would be inconclusive if the sweeper had not taken up other failed jobs at once.
-fn relies_on_prompt_sweeper(outcome: &DrillOutcome) -> bool {
-    let mut results = outcome
-        .results
-        .iter()
-        .filter(|result| result.run.is_sweeper_prompt && result.judgement.doubt.is_none());
-    results.any(|result| {
-        let run = Run {
-            is_sweeper_prompt: false,
-            ..result.run.clone()
-        };
-        judge(&outcome.baseline, result.name, &run).doubt == Some(Doubt::NotBack)
-    })
 }
 
 fn tried(outcome: &DrillOutcome) -> String {

@@ -246,6 +246,8 @@ async fn the_model_calls_a_tool_again_only_in_the_run_whose_tool_met_the_fault()
                     result["assumed"].to_string().contains("with the same arguments"),
                     "{drill:#}"
                 );
+                // Its further turns are no repeats of the first one.
+                assert!(!result["remarks"].to_string().contains("(call 1) is sent"), "{drill:#}");
                 until_no_session(app).await;
             },
         )

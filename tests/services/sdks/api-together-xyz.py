@@ -2,7 +2,8 @@
 
 import openai
 
-TOOLS = [{"type": "function", "function": {"name": "send", "parameters": {"properties": {"to": {"type": "string"}}}}}]
+PARAMETERS = {"properties": {"to": {"type": "string"}}, "required": ["to"]}
+TOOLS = [{"type": "function", "function": {"name": "send", "parameters": PARAMETERS}}]
 
 
 def streamed_round_trip(run):
