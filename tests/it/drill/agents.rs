@@ -247,7 +247,7 @@ async fn the_model_calls_a_tool_again_only_in_the_run_whose_tool_met_the_fault()
                     "{drill:#}"
                 );
                 // Its further turns are no repeats of the first one.
-                assert!(!result["remarks"].to_string().contains("(call 1) is sent"), "{drill:#}");
+                assert_eq!(counts(&drill)["3:no-answer"][0], 1, "{api:?}: {drill:#}");
                 until_no_session(app).await;
             },
         )

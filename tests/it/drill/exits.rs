@@ -97,7 +97,13 @@ async fn a_report_never_replaces_a_workflow() {
     let workflow = folder.path().join("order.json");
     std::fs::write(&workflow, r#"{"nodes": []}"#).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_ackdrop"));
-    let output = command.args(["drill", "--html"]).arg(&workflow).output().await.unwrap();
+    let output = command
+        .args(["drill", "--html"])
+        .arg(&workflow)
+        .args(["--", "true"])
+        .output()
+        .await
+        .unwrap();
     assert!(stderr(&output).contains("is no earlier report"), "{output:?}");
     assert_eq!(std::fs::read_to_string(workflow).unwrap(), r#"{"nodes": []}"#);
 }
