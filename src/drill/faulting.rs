@@ -258,7 +258,9 @@ impl<'s> FaultDriver<'s> {
             if held.abandoned.is_some_and(|since| self.awaits_retry(run, since)) {
                 held.since = Instant::now();
             }
-            let is_late = held.since.elapsed() >= held.limit;
+            // On a busy machine, a short hold could otherwise end before the event has come again.
+            let awaits_redelivery = self.name.scenario.redelivery == Redelivery::WhileHeld && self.redeliveries == 0;
+            let is_late = held.since.elapsed() >= held.limit && !awaits_redelivery;
             let is_due = match fault {
                 // A copy that has ended does not come any more, and one with the same key is rejected without a hold.
                 Injection::Align => (running < 2 && !self.baseline.is_async) || self.is_repeated(&held, run, false),
