@@ -486,8 +486,10 @@ check('100,000 calls scroll smoothly', {}, async ({ page, smtp, url }) => {
   await many(smtp, 100_000);
   await page.goto(url);
   await page.getByRole('link', { name: 'Calls', exact: true }).click();
-  await page.getByText('100,000').waitFor();
+  // Until the list appears, the overview shows the same number twice.
   const list = page.locator('.list');
+  await list.waitFor();
+  await page.getByText('100,000').first().waitFor();
   // The longest time between two frames, while the whole list passes by.
   const longest = await list.evaluate(async (element) => {
     let [before, longest] = [performance.now(), 0];
