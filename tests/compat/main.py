@@ -10,6 +10,7 @@ from pathlib import Path
 
 import self_check
 from listing import Listing, missing, without_implied
+from runner import finish, report
 
 HERE = Path(__file__).resolve().parent
 ALL_SECTIONS = sorted(file.stem for file in (HERE / "sections").glob("*.py"))
@@ -52,16 +53,10 @@ def compare(binary, source, released):
 
 
 def check(binary, source, released):
-    passed = failed = 0
     for case, failures in compare(binary, source, released):
-        print("FAIL" if failures else "ok  ", case)
-        for failure in failures[:40]:
-            print("    ", failure)
-        if len(failures) > 40:
-            print(f"     and {len(failures) - 40} more")
-        passed, failed = passed + (not failures), failed + bool(failures)
-    print(f"{passed} passed, {failed} failed")
-    return failed > 0
+        shown = failures[:40] + ([f"and {len(failures) - 40} more"] if len(failures) > 40 else [])
+        report(case, not failures, "".join(f"\n     {failure}" for failure in shown))
+    finish()
 
 
 def list_or_exit(binary, source, released):
@@ -76,7 +71,7 @@ def main(binary, command="check", *arguments):
     version, arguments = (arguments[0], arguments[1:]) if command == "record" and arguments else (None, arguments)
     source = Path(arguments[0]).resolve() if arguments else HERE.parent.parent
     if command == "check":
-        sys.exit(check(binary, source, released))
+        check(binary, source, released)
     elif command == "list":
         print(*list_or_exit(binary, source, released).values(), sep="", end="")
     elif version:

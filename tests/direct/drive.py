@@ -14,11 +14,12 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import network
+import runner
+from runner import IS_FULL
 
 os.umask(0o022)
 HERE = Path(__file__).resolve().parent
 WORK = Path(os.environ["WORK"])
-IS_FULL = os.environ.get("SUITE_FULL") == "1"
 BIN = os.path.realpath(os.environ["SUITE_BIN"])
 SERVER = "http://127.0.0.1:8090"
 URL = "https://api.shop.example/orders"
@@ -42,13 +43,11 @@ LANGUAGES = [("Python", PYTHON, PYTHON_CLIENTS), ("Node", NODE, NODE_CLIENTS)]
 SAMPLES = [("Python", PYTHON, ["urllib3", "aiohttp", "gmail"]), ("Node", NODE, ["fetch_parallel", "http_get", "spawn"])]
 SAMPLES = LANGUAGES if IS_FULL else SAMPLES
 
-outcomes = []
 numbers = itertools.count()
 
 
 def case(what, is_right, *detail):
-    outcomes.append(bool(is_right))
-    print(f"ok   {what}\n" if is_right else f"FAIL {what}: {detail}\n", end="", flush=True)
+    runner.report(what, is_right, detail)
 
 
 def run(command, **variables):
@@ -398,5 +397,4 @@ try:
 finally:
     server.terminate()
     server.wait()
-print(f"{outcomes.count(True)} passed, {outcomes.count(False)} failed")
-sys.exit(not all(outcomes))
+runner.finish()

@@ -2,10 +2,8 @@
 # n8n is a stand-in that keeps what it was asked. That the real n8n runs the workflows is tests/n8n.
 
 need node nodejs
-servers() { ls -d /usr/lib/postgresql/*/bin 2>/dev/null | sort -V | tail -n 1; }
-[ -n "$(servers)" ] || need psql postgresql
-server=$(servers)
-[ -n "$server" ] || skip 'a PostgreSQL server is missing: apt-get install postgresql'
+need_postgres
+server=$POSTGRES_BIN
 
 # Lays out a root file system: programs of this machine with their libraries, busybox as the shell, and a user.
 lay_out() {

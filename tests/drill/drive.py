@@ -8,17 +8,17 @@ import json
 import os
 import pathlib
 import shlex
-import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 import urllib.request
-from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
 import postgres
+from ports import free_port, listens
+from runner import IS_FULL, check, finish, in_parallel
+from serving import Ackdrop
 
 HERE = pathlib.Path(__file__).parent
 ONCE, TWICE = [1, 1], [2, 1]
@@ -64,7 +64,13 @@ EXIT_CODES = {"safe": 0, "lost": 0, "duplicate": 1}
 ONLY_FULL = {"new_keys", "marks_first", "asks_first", "naive, killed"}
 # Drills mostly wait, so several run at once.
 SHARES = 3
-BIN, IS_FULL = os.environ["SUITE_BIN"], bool(os.environ.get("SUITE_FULL"))
+BIN = os.environ["SUITE_BIN"]
+# Those of postgres_worker.py.
+TABLES = """
+CREATE TABLE claims (order_id text PRIMARY KEY);
+CREATE TABLE invoices (order_id text, amount integer);
+CREATE TABLE totals (order_id text PRIMARY KEY, amount integer);
+"""
 
 
 def worker(way):
@@ -79,17 +85,6 @@ def expect(what, real, wanted):
 
 def only(table):
     return [f"--only={name}" for name in table]
-
-
-def free_port():
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        return free.getsockname()[1]
-
-
-def listens(port):
-    with socket.socket() as client:
-        return client.connect_ex(("127.0.0.1", port)) == 0
 
 
 class Drills:
@@ -170,46 +165,32 @@ class Drills:
 def servers():
     """Runs ackdrop, and PostgreSQL behind two relays if it is installed."""
     env = {name: value for name, value in os.environ.items() if not name.startswith(("ACKDROP_", "PG"))}
-    command = [BIN, "--http", "127.0.0.1:0", "--smtp", "127.0.0.1:0", "--https", "off", "--smtps", "off", "--log", "off"]
+    relays = []
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="ackdrop-drill-")))
         if env.get("POSTGRES_BIN"):
-            upstream = free_port()
-            stack.enter_context(postgres.running(env["POSTGRES_BIN"], upstream))
+            upstream = stack.enter_context(postgres.running())
+            postgres.sql(upstream, TABLES)
             for variable, scheme in [("DATABASE", "postgres"), ("BROKER", "tcp")]:
                 port = free_port()
-                command += ["--relay", f"{variable.lower()}=127.0.0.1:{port},{scheme}://127.0.0.1:{upstream}"]
-                env[variable] = postgres.address(port)
-        server = stack.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=env))
-        stack.callback(server.terminate)
-        yield Drills(next(line.split()[1] for line in server.stdout if line.split()[0] == "http"), folder, env)
+                relays += ["--relay", f"{variable.lower()}=127.0.0.1:{port},{scheme}://127.0.0.1:{upstream}"]
+                env[variable] = f"host=127.0.0.1 port={port} user=postgres dbname=postgres sslmode=disable gssencmode=disable"
+        yield Drills(stack.enter_context(Ackdrop(*relays)).url, folder, env)
 
 
-def run_share(names, share):
-    """Runs every SHARES-th case against servers of its own, and returns whether each passed."""
-    results = []
-    with servers() as drills:
-        cases = [(name, case) for name, case in drills.cases() if (any(part in name for part in names) if names else IS_FULL or name not in ONLY_FULL)]
-        for name, case in cases[share::SHARES]:
-            begun = time.monotonic()
-            try:
-                case()
-            except (AssertionError, subprocess.TimeoutExpired) as error:
-                results.append(False)
-                print(f"FAIL {name}: {error}\n", end="", flush=True)
-            else:
-                results.append(True)
-                print(f"ok   {name} ({time.monotonic() - begun:.0f} s)\n", end="", flush=True)
-    return results
+def run_share(names, share, drills):
+    """Runs every SHARES-th case."""
+    cases = [(name, case) for name, case in drills.cases() if (any(part in name for part in names) if names else IS_FULL or name not in ONLY_FULL)]
+    for name, case in cases[share::SHARES]:
+        check(name, case)
 
 
 def main(names):
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    with ThreadPoolExecutor(SHARES) as pool:
-        results = [result for share in pool.map(partial(run_share, names), range(SHARES)) for result in share]
-    print(f"{results.count(True)} passed, {results.count(False)} failed")
-    return 0 if results and all(results) else 1
+    with contextlib.ExitStack() as stack:
+        shares = [stack.enter_context(servers()) for _ in range(SHARES)]
+        in_parallel(lambda share: run_share(names, share, shares[share]), range(SHARES), SHARES)
+    finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    main(sys.argv[1:])

@@ -2,10 +2,7 @@
 # Installs the linters into the cache. Sourced after suite.sh, with `here` set.
 : "${here:?}"
 
-install_python_tools() {
-    python3 -m venv "$1" &&
-        "$1/bin/pip" install --quiet --disable-pip-version-check --only-binary :all: --require-hashes -r "$here/requirements.txt"
-}
+install_python_tools() { pip_install "$here/requirements.txt" "$1"; }
 
 # The modules are copied because Node looks for a package from where its importer is.
 install_node_tools() {

@@ -1,19 +1,14 @@
 """Runs the crash tests and prints one table: workflow × fault → effects, final state.
 
-    drive.py NODE N8N POSTGRES_BIN [--passes N] [--only LETTERS] [--keep] [--write]
+    drive.py NODE N8N [--passes N] [--only LETTERS] [--keep] [--write]
 
 The letters are those of README.md, m the guards that are broken on purpose, s the mail that hangs for 600 s. The case l keeps all
 processors busy, so it runs only when it is named.
 """
 
 import argparse
-import concurrent.futures
-import contextlib
 import os
 import pathlib
-import signal
-import sys
-import threading
 import time
 import traceback
 
@@ -21,6 +16,7 @@ import cases
 import flows
 import lab
 import mutants
+import runner
 from cases import crashes, engine
 from jobs import ADVISORY, KINDS, Wrong
 
@@ -39,18 +35,13 @@ def variants(originals):
 
 
 class Book:
-    """Counts what held and what did not, and keeps the rows of the table."""
+    """Reports what held and what did not, and keeps the rows of the table."""
 
     def __init__(self):
-        self.lock = threading.Lock()
-        self.passed = self.failed = 0
         self.rows = {}
 
     def say(self, held, text):
-        with self.lock:
-            self.passed += held
-            self.failed += not held
-            print(('ok   ' if held else 'FAIL ') + text, flush=True)
+        runner.report(text, held)
 
     def row(self, letter, workflow, fault, effects, state, seconds):
         told = (str(effects), state)
@@ -91,7 +82,6 @@ class Book:
 
 
 def run_steady(world, book, options):
-    world.prepare()
     slow = engine.SlowMail(world) if 's' in options.only else None
     for number in range(options.passes):
         print(f'-- pass {number + 1} of {options.passes}', flush=True)
@@ -107,13 +97,19 @@ def run_steady(world, book, options):
 
 
 def run_killed(world, book, options):
-    if not any(letter in options.only for letter, *_ in crashes.kills()):
-        return
-    world.prepare()
     for _ in range(options.passes):
         for letter, fault, do in crashes.kills():
             if letter in options.only:
                 book.several(world, letter, fault, do)
+
+
+def run_world(world, steps, book, options):
+    try:
+        world.prepare()
+        for step in steps:
+            step(world, book, options)
+    except Exception as error:
+        book.wrong('-', 'the lab', 'setting up', error)
 
 
 PAGE = pathlib.Path(__file__).parent / 'README.md'
@@ -123,30 +119,25 @@ BEGIN, END = '<!-- measured -->\n', '<!-- end -->\n'
 SLOW = 'a mail that hangs, 600 s'
 
 
-def compare(book, write, has_slow):
+def compare(book, write, letters):
     """Holds the page's table to what was measured, or writes it anew."""
     head, rest = PAGE.read_text().split(BEGIN)
     table, tail = rest.split(END)
-    if write and has_slow:
+    if write and set('abcdefghijks') <= set(letters):
         PAGE.write_text(head + BEGIN + book.table() + END + tail)
-    elif book.table().splitlines() != [row for row in table.splitlines() if has_slow or SLOW not in row]:
-        return book.say(False, 'the table of README.md is not what was measured; --write writes it anew')
-    book.say(True, 'the table of README.md is what was measured')
-
-
-def stop(*_):
-    """Ends as an interrupt does, so that everything that was started ends too."""
-    raise KeyboardInterrupt
+        return book.say(True, 'the table of README.md is written')
+    kept = [row for row in table.splitlines()[2:] if ('s' if SLOW in row else row.split()[1]) in letters]
+    measured = [row for row in book.table().splitlines()[2:] if row.split()[1] != 'l']
+    differences = sorted(set(kept) ^ set(measured))
+    runner.report('the table of README.md is what was measured', not differences, f'{differences}; --write writes it anew with SUITE_FULL=1')
 
 
 def main():
-    signal.signal(signal.SIGTERM, stop)
     parser = argparse.ArgumentParser()
     parser.add_argument('node', type=pathlib.Path)
     parser.add_argument('n8n')
-    parser.add_argument('postgres')
-    parser.add_argument('--passes', type=int, default=2)
-    parser.add_argument('--only', default='abcdefghijkms')
+    parser.add_argument('--passes', type=int, default=2 if runner.IS_FULL else 1)
+    parser.add_argument('--only', default='abcdefghijkms' if runner.IS_FULL else 'bdej')
     parser.add_argument('--keep', action='store_true', help='keep the logs and say where they are')
     parser.add_argument('--write', action='store_true', help='write the table of README.md anew')
     options = parser.parse_args()
@@ -159,23 +150,22 @@ def main():
     trigger = tests.pop('stripe-trigger')
     retried = flows.made_from(tests['services'], 'retry')
     flows.node(retried, 'Google Sheets').update(retryOnFail=True, maxTries=3, waitBetweenTries=1000)
-    everything = [*originals.values(), *variants(originals), *tests.values(), retried, *(mutant.made(originals) for mutant in mutants.ALL)]
-    with lab.Lab(os.environ['SUITE_BIN'], options.node, options.n8n, options.postgres, options.keep) as here:
-        steady_world = lab.World(here, 'steady', everything, asleep={'stripe-trigger': trigger, 'scheduled': scheduled}, has_stock_node='l' in options.only)
-        killed_world = lab.World(here, 'killed', [*originals.values(), tests['wait']])
-        with concurrent.futures.ThreadPoolExecutor(2) as pool:
-            running = [pool.submit(run_steady, steady_world, book, options), pool.submit(run_killed, killed_world, book, options)]
-            for one in running:
-                with contextlib.suppress(KeyboardInterrupt):
-                    try:
-                        one.result()
-                    except Exception as error:
-                        book.wrong('-', 'the lab', 'setting up', error)
-    print(book.table())
-    if set(parser.get_default('only')) - set('ms') <= set(options.only):
-        compare(book, options.write, 's' in options.only)
+    everything = [*originals.values(), *tests.values(), retried]
+    if set(options.only) - set('bdej'):
+        everything += variants(originals)
+    if 'm' in options.only:
+        everything += [mutant.made(originals) for mutant in mutants.ALL]
+    with lab.Lab(os.environ['SUITE_BIN'], options.node, options.n8n, options.keep) as here:
+        steady = lab.World(here, 'steady', everything, asleep={'stripe-trigger': trigger, 'scheduled': scheduled}, has_stock_node='l' in options.only)
+        worlds = {steady: [run_steady, run_killed]}
+        # A second n8n is worth its start only for the kill that waits 70 seconds.
+        if 'f' in options.only:
+            worlds = {steady: [run_steady], lab.World(here, 'killed', [*originals.values(), tests['wait']]): [run_killed]}
+        runner.in_parallel(lambda world: run_world(world, worlds[world], book, options), worlds, len(worlds))
+    if options.only != 'l':
+        compare(book, options.write, options.only)
     print(f'took {time.monotonic() - began:.0f} s')
-    sys.exit(book.failed > 0 or book.passed == 0)
+    runner.finish()
 
 
 if __name__ == '__main__':

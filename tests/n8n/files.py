@@ -12,15 +12,15 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 
 import lab
 from cases.drills import NAIVE, NAIVE_SAYS, findings, name, scenarios
+from ports import free_port
+from runner import IS_FULL, check, finish
 
 HERE = pathlib.Path(__file__).parent
 LAB_1 = HERE.parent.parent / 'docker/n8n/workflows/1-naive.json'
 ORDER = '{"order": "{run}", "amount": 1099, "email": "b@example.com"}'
-FAILED = []
 
 
 def expect(what, real, wanted):
@@ -65,8 +65,8 @@ class Drills:
 
     def lab_1(self):
         """has the table that it has by URL, names its nodes, and calls nobody but the services"""
-        port = lab.free_port()
-        serve = [self.binary, 'serve', '--http', f'127.0.0.1:{port}', '--https', 'off', '--smtp', f'127.0.0.1:{lab.free_port()}', '--smtps', 'off', '--stand-in']
+        port = free_port()
+        serve = [self.binary, 'serve', '--http', f'127.0.0.1:{port}', '--https', 'off', '--smtp', f'127.0.0.1:{free_port()}', '--smtps', 'off', '--stand-in']
         suite = subprocess.Popen(serve, env=self.env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
         try:
             url = f'http://127.0.0.1:{port}'
@@ -208,24 +208,14 @@ class Drills:
         return found
 
 
-def passes(title, check, *arguments):
-    begun = time.monotonic()
-    try:
-        check(*arguments)
-        print(f'ok   {title} ({time.monotonic() - begun:.0f} s)', flush=True)
-    except (AssertionError, lab.Broken, subprocess.TimeoutExpired) as error:
-        FAILED.append(title)
-        print(f'FAIL {title}: {error}', flush=True)
-
-
 def main():
     with tempfile.TemporaryDirectory(prefix='ackdrop-files.') as folder:
         drills = Drills(*sys.argv[1:3], folder)
-        more = (drills.lab_1, drills.sheet, drills.agent, drills.guarded, drills.database, drills.blocked) if os.environ.get('SUITE_FULL') else ()
-        named = [getattr(drills, name) for name in sys.argv[3:]]
-        for case in named or (drills.template, drills.endless, drills.broken, *more, drills.killed):
-            passes(f'a workflow file {case.__name__}: {case.__doc__}', case)
-    sys.exit(bool(FAILED))
+        more = ('endless', 'lab_1', 'sheet', 'agent', 'guarded', 'database', 'blocked', 'killed') if IS_FULL else ()
+        for chosen in sys.argv[3:] or ('template', 'broken', *more):
+            case = getattr(drills, chosen)
+            check(f'a workflow file {chosen}: {case.__doc__}', case)
+    finish()
 
 
 if __name__ == '__main__':

@@ -2,19 +2,11 @@
 #
 #   node       the binary of Node 24, which n8n 2 wants; npm has it as a package, whose preinstall script puts the binary there
 #   n8n        n8n's program. Its own scripts are not run: with its database in PostgreSQL nothing of it needs a compiler
-#   postgres   the folder of the server's programs
 
 need python3 python3
 need node nodejs
 need npm npm
-need psql postgresql-client
-need setpriv util-linux
-servers() { ls -d /usr/lib/postgresql/*/bin 2>/dev/null | sort -V | tail -n 1; }
-if [ -z "$(servers)" ]; then
-    may_install || skip 'a PostgreSQL server is missing: apt-get install postgresql, or run tests/run --install'
-    { apt-get update -qq && apt-get install -y -qq --no-install-recommends postgresql; } >/dev/null || { echo 'apt-get install postgresql failed'; exit 1; }
-fi
-postgres=$(servers)
+need_postgres
 
 lock=$root/tests/n8n
 # npm reports success even if it has skipped the scripts that bring Node and SQLite.

@@ -5,7 +5,6 @@ import http.client
 import json
 import os
 import pathlib
-import random
 import re
 import shutil
 import signal
@@ -17,6 +16,9 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+
+import postgres
+from ports import free_port
 
 HERE = pathlib.Path(__file__).parent
 SOURCE = HERE.parent.parent / 'docker' / 'n8n'
@@ -30,15 +32,6 @@ PATIENCE = 120
 
 class Broken(Exception):
     """Says that the lab itself does not work, so that nothing was tried."""
-
-
-def free_port():
-    """Finds a port below those that the system gives to clients: one of them could be taken before its server has come up."""
-    while True:
-        port = random.randrange(20000, 32000)
-        with socket.socket() as one, contextlib.suppress(OSError):
-            one.bind(('127.0.0.1', port))
-            return port
 
 
 def until(what, done, patience=PATIENCE, pause=0.1):
@@ -89,9 +82,10 @@ def settings():
 class Lab:
     """Is what the worlds share. Everything it starts it ends by process id."""
 
-    def __init__(self, binary, node, n8n, postgres, keep=False, ports=None):
+    def __init__(self, binary, node, n8n, keep=False, ports=None):
         self.keep = keep
-        self.binary, self.node, self.n8n, self.pg_bin = binary, node, n8n, pathlib.Path(postgres)
+        self.binary, self.node, self.n8n = binary, node, n8n
+        self.database = contextlib.ExitStack()
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix='ackdrop-n8n.'))
         self.running, self.worlds = [], []
         ports = ports or {}
@@ -107,22 +101,11 @@ class Lab:
         return self
 
     def start(self):
-        # The server refuses to run as root.
-        as_nobody = ['setpriv', '--reuid', 'nobody', '--clear-groups'] if os.getuid() == 0 else []
-        data = self.folder / 'postgres'
-        data.mkdir()
-        if as_nobody:
-            self.folder.chmod(0o755)
-            shutil.chown(data, 'nobody')
-        made = [*as_nobody, self.pg_bin / 'initdb', '-D', data / 'data', '-U', 'postgres', '-A', 'trust', '-N', '-E', 'UTF8']
-        subprocess.run(made, check=True, cwd='/', stdout=subprocess.DEVNULL)
-        served = ['-p', str(self.pg_port), '-c', 'listen_addresses=127.0.0.1', '-c', 'unix_socket_directories=', '-c', 'fsync=off', '-c', 'max_connections=200']
-        self.spawn('postgres', [*as_nobody, self.pg_bin / 'postgres', '-D', data / 'data', *served])
+        self.database.enter_context(postgres.running(self.pg_port))
         served = ['--http', f'127.0.0.1:{self.http}', '--https', 'off', '--smtp', f'127.0.0.1:{self.smtp}', '--smtps', 'off', '--ca', self.folder / 'ca',
                   '--seed', SOURCE / 'seed.json']
         self.spawn('ackdrop', [self.binary, 'serve', *served])
         until('ackdrop', lambda: ask(self.url + '/_ready')[0] == 200)
-        until('PostgreSQL', lambda: subprocess.run([self.pg_bin / 'pg_isready', '-q', '-h', '127.0.0.1', '-p', str(self.pg_port)]).returncode == 0)
         self.sql('postgres', "CREATE ROLE lab LOGIN PASSWORD 'lab'")
 
     def spawn(self, name, command, env=None):
@@ -132,15 +115,12 @@ class Lab:
         return process
 
     def sql(self, database, query, user='postgres'):
-        command = ['psql', '-X', '-q', '-A', '-t', '-v', 'ON_ERROR_STOP=1', '-h', '127.0.0.1', '-p', str(self.pg_port), '-U', user, '-d', database, '-c', query]
-        done = subprocess.run(command, capture_output=True, text=True)
-        if done.returncode:
-            raise Broken(f'{query}: {done.stderr.strip()}')
-        return done.stdout.strip()
+        return postgres.sql(self.pg_port, query, database, user)
 
     def __exit__(self, *_):
         for process in reversed(self.running):
             end(process)
+        self.database.close()
         if self.keep:
             print(f'logs: {self.folder}')
         else:
@@ -349,9 +329,9 @@ def holder(port):
 def main():
     """Runs the lab on its usual ports until it is interrupted. If n8n is killed, it is started again."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-    node, n8n, postgres = map(pathlib.Path, sys.argv[1:])
+    node, n8n = map(pathlib.Path, sys.argv[1:])
     ports = usual_ports()
-    with Lab(os.environ['SUITE_BIN'], node, n8n, postgres, ports=ports) as here:
+    with Lab(os.environ['SUITE_BIN'], node, n8n, ports=ports) as here:
         world = World(here, 'default', list(workflows().values()), port=ports['n8n'])
         print('n8n imports the workflows, half a minute …', flush=True)
         world.prepare()

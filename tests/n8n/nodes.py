@@ -1,6 +1,6 @@
 """n8n's own nodes for the mocked services, each under a lost response. Prints a line a case.
 
-    nodes.py NODE N8N POSTGRES_BIN [--keep] [NAME…]
+    nodes.py NODE N8N [--keep] [NAME…]
 
 A name may contain `*`. All cases share one n8n, and are drilled by URL. The case `file` then drills a workflow file.
 """
@@ -10,15 +10,13 @@ import fnmatch
 import json
 import os
 import pathlib
-import signal
 import subprocess
-import sys
 import tempfile
-import time
 from unittest.mock import ANY
 
 import files
 import lab
+import runner
 from cases import drills
 from jobs import Wrong, expect
 from node_cases import CASES
@@ -121,21 +119,9 @@ def drill_file(binary, n8n):
     expect_report(AS_FILE, code, report)
 
 
-def passes(name, check, *arguments):
-    begun = time.monotonic()
-    try:
-        check(*arguments)
-    except (Wrong, AssertionError, lab.Broken, subprocess.TimeoutExpired) as error:
-        print(f"FAIL n8n's nodes, {name}: {error}", flush=True)
-        return False
-    print(f"ok   n8n's nodes, {name} ({time.monotonic() - begun:.0f} s)", flush=True)
-    return True
-
-
 def main():
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     parser = argparse.ArgumentParser()
-    for name in ("node", "n8n", "postgres"):
+    for name in ("node", "n8n"):
         parser.add_argument(name, type=pathlib.Path)
     parser.add_argument("--keep", action="store_true", help="keep the logs and say where they are")
     parser.add_argument("names", nargs="*", default=["*"])
@@ -145,15 +131,16 @@ def main():
         if not fnmatch.filter(known, pattern):
             parser.error(f"no case is named {pattern}; there are: {' '.join(known)}")
     chosen = [name for name in known if any(fnmatch.fnmatch(name, pattern) for pattern in options.names)]
-    binary, results = os.environ["SUITE_BIN"], []
+    binary = os.environ["SUITE_BIN"]
     if by_url := [CASES[name] for name in chosen if name in CASES]:
-        with lab.Lab(binary, options.node, options.n8n, options.postgres, options.keep) as here:
+        with lab.Lab(binary, options.node, options.n8n, options.keep) as here:
             world = Nodes(here)
             world.prepare()
-            results += [passes(case.name, world.check, case) for case in by_url]
+            for case in by_url:
+                runner.check(f"n8n's nodes, {case.name}", world.check, case)
     if AS_FILE.name in chosen:
-        results.append(passes(AS_FILE.name, drill_file, binary, options.n8n))
-    sys.exit(not all(results))
+        runner.check(f"n8n's nodes, {AS_FILE.name}", drill_file, binary, options.n8n)
+    runner.finish()
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """Repaired workflows in an n8n that no drill has set up: imported through the editor, with fault rules. Prints a line a case.
 
-repaired.py ACKDROP INSTALLED_N8N POSTGRES_BIN EDITOR_SCRIPT [sqlite | queue | tool | mcp | pictures]…
+repaired.py ACKDROP INSTALLED_N8N EDITOR_SCRIPT [sqlite | queue | tool | mcp | pictures]…
 """
 
 import functools
@@ -13,9 +13,10 @@ import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-import files
 import lab
+import runner
 from files import expect
+from ports import free_port
 from repairs import QUICK, REPAIRS, Repairs
 from verdicts import expect_in
 
@@ -38,7 +39,7 @@ class Instance(lab.World):
         """Starts the workers one after the other. Each takes one execution, so that the two of a pair meet in the database."""
         self.workers = []
         for _ in range(2 if self.redis else 0):
-            port, broker = str(lab.free_port()), str(lab.free_port())
+            port, broker = str(free_port()), str(free_port())
             health = {
                 "QUEUE_HEALTH_CHECK_ACTIVE": "true",
                 "QUEUE_HEALTH_CHECK_PORT": port,
@@ -224,10 +225,9 @@ class Instance(lab.World):
 
 
 def main():
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    binary, installed, postgres, editor, *modes = sys.argv[1:]
+    binary, installed, editor, *modes = sys.argv[1:]
     node, n8n = (pathlib.Path(installed, "node_modules", name, "bin", name) for name in ("node", "n8n"))
-    with lab.Lab(binary, node, n8n, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repaired.") as folder:
+    with lab.Lab(binary, node, n8n) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repaired.") as folder:
         repairs = Repairs(here, installed, folder)
         fixed = functools.cache(lambda name: repairs.repaired(REPAIRS / f"{name}.json", *QUICK)[1])
         for mode in modes or ("sqlite", "queue", "tool", "mcp"):
@@ -236,22 +236,22 @@ def main():
             if mode == "pictures":
                 for file, name in ((REPAIRS / "order.json", "before"), (fixed("order"), "after")):
                     instance.through_editor(file, lab.HERE.parent.parent / f"docs/images/fix-{name}.png")
-                    print(f"ok   the canvas {name} the repair")
+                    runner.report(f"the canvas {name} the repair", True)
                 continue
             if source := {"tool": "refund", "mcp": "mcp-server"}.get(mode):
                 case = getattr(instance, mode)
-                files.passes(f"repaired: {case.__doc__}", case, fixed(source))
+                runner.check(f"repaired: {case.__doc__}", case, fixed(source))
                 lab.end(instance.process)
                 continue
             instance.start_workers()
             instance.publish(fixed("order"), "order")
             for case in (instance.pairs, instance.killed_after, instance.killed_before):
-                files.passes(f"repaired, {mode}: {case.__doc__}", case)
+                runner.check(f"repaired, {mode}: {case.__doc__}", case)
             instance.publish(fixed("tickets"), "tickets")
-            files.passes(f"repaired, {mode}: {instance.tickets.__doc__}", instance.tickets)
+            runner.check(f"repaired, {mode}: {instance.tickets.__doc__}", instance.tickets)
             for process in (instance.process, *instance.workers):
                 lab.end(process)
-    sys.exit(bool(files.FAILED))
+    runner.finish()
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """`ackdrop fix` on workflow files. Prints a line a case.
 
-    repairs.py ACKDROP INSTALLED_N8N POSTGRES_BIN [CASE…]
+    repairs.py ACKDROP INSTALLED_N8N [CASE…]
 
 Without SUITE_FULL, only `order` runs, and with fewer scenarios. `repaired.py` checks repaired files without a drill.
 """
@@ -10,15 +10,15 @@ import pathlib
 import re
 import shlex
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
 
-import files
 import lab
+import runner
 from files import expect
-from verdicts import CASES, IS_FULL, WORKFLOWS, Verdicts, expect_in
+from runner import IS_FULL
+from verdicts import CASES, WORKFLOWS, Verdicts, expect_in
 
 REPAIRS = pathlib.Path(__file__).parent / "repairs"
 SLOW = ["killed", "lease", "hang", "late-commit", "outage", "rate-limited", "error-answer", "manual-retry"]
@@ -110,7 +110,7 @@ class Repairs(Verdicts):
             expect("the repairs", {change["repair"] for change in report["changes"]}, wanted)
 
         for source, wanted in KNOWN.items():
-            files.passes(f"the repair of {source.name}", check, source, wanted)
+            runner.check(f"the repair of {source.name}", check, source, wanted)
 
     def twice(self):
         """a repaired workflow is left as it is"""
@@ -305,8 +305,7 @@ class Repairs(Verdicts):
 
 
 def main():
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    binary, installed, postgres, *names = sys.argv[1:]
+    binary, installed, *names = sys.argv[1:]
     more = [
         "known",
         "twice",
@@ -333,12 +332,12 @@ def main():
         "postgres",
         "other_credential",
     ]
-    with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repairs.") as folder:
+    with lab.Lab(binary, None, None) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repairs.") as folder:
         repairs = Repairs(here, installed, folder)
         for name in names or ("order", *(more if IS_FULL else ())):
             case = getattr(repairs, name)
-            files.passes(f"repairs, {name}: {case.__doc__}", case)
-    sys.exit(bool(files.FAILED))
+            runner.check(f"repairs, {name}: {case.__doc__}", case)
+    runner.finish()
 
 
 if __name__ == "__main__":

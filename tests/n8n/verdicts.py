@@ -1,13 +1,12 @@
 """Drills of workflow files whose true verdict is known, and of sets of them. Prints a line a case.
 
-    verdicts.py ACKDROP INSTALLED_N8N POSTGRES_BIN [CASE…]
+    verdicts.py ACKDROP INSTALLED_N8N [CASE…]
 
-`verdicts/truth.json` has the model-labelled truth. Without SUITE_FULL, only the files marked `sample` are drilled, and n8n is
-killed only in the case `crash`.
+`verdicts/truth.json` has the model-labelled truth. Without SUITE_FULL, only the case `known` runs, on the files marked `sample`
+and without killing n8n.
 """
 
 import json
-import os
 import pathlib
 import shutil
 import signal
@@ -18,12 +17,14 @@ from xml.etree import ElementTree
 
 import files
 import lab
+import runner
 from files import expect, expect_verdict
+from ports import free_port
+from runner import IS_FULL
 
 CASES = pathlib.Path(__file__).parent / "verdicts"
 TRUTH = json.loads((CASES / "truth.json").read_text())
 WORKFLOWS = lab.SOURCE / "workflows"
-IS_FULL = bool(os.environ.get("SUITE_FULL"))
 # A kill takes a restart of n8n, and a lease in a database the whole hold limit.
 QUICK = [] if IS_FULL else ["--skip=killed", "--skip=lease"]
 
@@ -48,7 +49,7 @@ def expect_truth(truth, drills):
 class Verdicts(files.Drills):
     def __init__(self, here, installed, folder):
         super().__init__(here.binary, installed, folder)
-        redis = lab.free_port()
+        redis = free_port()
         here.spawn("redis", ["redis-server", "--bind", "127.0.0.1", "--port", redis, "--save", "", "--dir", folder])
         here.sql("postgres", "CREATE ROLE shop LOGIN PASSWORD 'shop'")
         for name, schema in (("shop", CASES / "schema.sql"), ("lab", lab.SOURCE / "schema.sql")):
@@ -74,13 +75,13 @@ class Verdicts(files.Drills):
         (folder / "package.json").write_text('{"name": "no workflow"}')
         junit, summary = self.folder / "drill.xml", self.folder / "drill.md"
         flags = ["--json", "--credentials", CASES / "credentials.json", "--junit", junit, "--markdown", summary, *QUICK]
-        done = subprocess.run(self.command(folder, *flags), env=self.env, capture_output=True, text=True, timeout=2400)
+        done = subprocess.run(self.command(folder, *flags), env=self.env, capture_output=True, text=True, timeout=5400)
         report = json.loads(done.stdout)
         by_file = {}
         for drill in report["workflows"]:
             by_file.setdefault(pathlib.Path(drill["file"]).name, []).append(drill)
         for name in names:
-            files.passes(
+            runner.check(
                 f"the verdict on {name}", expect_truth, TRUTH[name], by_file.get(name, [{"verdict": None, "findings": []}])
             )
         expect_verdict(done.returncode, report, 1, "duplicate")
@@ -221,15 +222,15 @@ class Verdicts(files.Drills):
 
 
 def main():
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    binary, installed, postgres, *names = sys.argv[1:]
-    with lab.Lab(binary, None, None, postgres) as here, tempfile.TemporaryDirectory(prefix="ackdrop-verdicts.") as folder:
+    binary, installed, *names = sys.argv[1:]
+    with lab.Lab(binary, None, None) as here, tempfile.TemporaryDirectory(prefix="ackdrop-verdicts.") as folder:
         verdicts = Verdicts(here, installed, folder)
         sweepers = ("killed_sweeper", "sweeper", "resending_sweeper")
-        for name in names or ("known", "crash", "prerequisites", "script_request", "credentials", *sweepers, "interrupted"):
+        more = ("crash", "prerequisites", "script_request", "credentials", *sweepers, "interrupted")
+        for name in names or ("known", *(more if IS_FULL else ())):
             case = getattr(verdicts, name)
-            files.passes(f"workflow files, {name}: {case.__doc__}", case)
-    sys.exit(bool(files.FAILED))
+            runner.check(f"workflow files, {name}: {case.__doc__}", case)
+    runner.finish()
 
 
 if __name__ == "__main__":

@@ -14,6 +14,8 @@ import time
 import urllib.request
 from pathlib import Path
 
+from runner import finish, report as case
+
 MADE = Path(sys.argv[1])
 BIN = os.environ["SUITE_BIN"]
 HERE = Path(__file__).parent
@@ -21,14 +23,6 @@ WORK = Path(tempfile.mkdtemp(prefix="ackdrop-proxy-"))
 CA = WORK / "ca.pem"
 ADMIN, PROXY = "http://127.0.0.1:8080", "http://127.0.0.1:8080"
 PLAIN = {k: v for k, v in os.environ.items() if "proxy" not in k.lower() and not k.startswith("ACKDROP_")}
-
-passed = failed = 0
-
-
-def case(what, right, detail=""):
-    global passed, failed
-    passed, failed = passed + bool(right), failed + (not right)
-    print(f"ok   {what}" if right else f"FAIL {what}: {detail}", flush=True)
 
 
 def admin(path, body=None, method=None):
@@ -198,8 +192,7 @@ def main():
     case("but where a host is allowed, and that was seen", ("127.0.0.1", 9000) in seen, seen)
     shutil.rmtree(WORK)
     print(f"-- took {time.monotonic() - begun:.1f} s")
-    print(f"{passed} passed, {failed} failed")
-    sys.exit(failed > 0)
+    finish()
 
 
 main()

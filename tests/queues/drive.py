@@ -11,13 +11,14 @@ import json
 import os
 import pathlib
 import shlex
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 import urllib.request
-from concurrent.futures import ThreadPoolExecutor
+
+from ports import free_port, listens
+from runner import check, finish, in_parallel
 
 HERE = pathlib.Path(__file__).resolve().parent
 BIN = os.path.abspath(os.environ["SUITE_BIN"])
@@ -61,17 +62,6 @@ def wait_for(what, is_ready, process):
         expect(process.poll() is None, f"{what} ended with {process.returncode}")
         expect(time.monotonic() < deadline, f"{what} was not ready in 60 s")
         time.sleep(0.1)
-
-
-def free_port():
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        return free.getsockname()[1]
-
-
-def listens(port):
-    with socket.socket() as client:
-        return client.connect_ex(("127.0.0.1", port)) == 0
 
 
 def stop(process):
@@ -185,30 +175,24 @@ ENGINES = {
 }
 
 
-def passes(name, engine, packages, case):
-    what, begun = f"{name}: {case.__name__.replace('_', ' ')}", time.monotonic()
+def run_in_shop(engine, packages, case):
     with contextlib.ExitStack() as stack:
         shop = Shop(engine, packages, stack)
         try:
             case(shop)
         except (AssertionError, OSError, subprocess.TimeoutExpired) as error:
-            print(f"FAIL {what}: {error}\n{(shop.folder / 'log').read_text()[-3000:]}", flush=True)
-            return False
-    print(f"ok   {what} ({time.monotonic() - begun:.0f} s)", flush=True)
-    return True
+            raise AssertionError(f"{error}\n{(shop.folder / 'log').read_text()[-3000:]}") from error
 
 
 def main():
     runs = []
+    for name, packages in (argument.split("=", 1) for argument in sys.argv[1:]):
+        engine, cases = ENGINES[name]
+        runs += [(f"{name}: {case.__name__.replace('_', ' ')}", run_in_shop, engine, packages, case) for case in cases]
     # A case mostly waits for timers.
-    with ThreadPoolExecutor(2) as threads:
-        for name, packages in (argument.split("=", 1) for argument in sys.argv[1:]):
-            engine, cases = ENGINES[name]
-            runs += [threads.submit(passes, name, engine, packages, case) for case in cases]
-    results = [run.result() for run in runs]
-    print(f"{results.count(True)} passed, {results.count(False)} failed")
-    return 0 if results and all(results) else 1
+    in_parallel(lambda run: check(*run), runs, 2)
+    finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

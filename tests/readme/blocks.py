@@ -17,10 +17,12 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import threading
 
-passed = failed = 0
+import runner
+
+# The pages' commands run as a user's do, without the harness on their path.
+os.environ.pop("PYTHONPATH")
 
 
 def blocks(page):
@@ -58,13 +60,7 @@ def shell(text, *options):
 
 
 def case(name, problem):
-    global passed, failed
-    if problem:
-        failed += 1
-        print(f"FAIL {name}\n{problem}", flush=True)
-    else:
-        passed += 1
-        print(f"ok   {name}", flush=True)
+    runner.report(name, not problem, f"\n{problem}")
 
 
 def ready():
@@ -109,11 +105,10 @@ def job(text):
     return None
 
 
-def run(path, variant):
-    """Runs one page."""
+def run(path, variant, background):
+    """Runs one page, and adds what it starts to `background`."""
     with open(path, encoding="utf-8") as page:
         found = list(blocks(page.read()))
-    background = []
     for index, (directive, language, text, line) in enumerate(found):
         name = f"{os.path.relpath(path)}:{line}: {text.splitlines()[0] if text else ''}"
         if match := re.fullmatch(r"with (\w+): (.*)", directive):
@@ -145,7 +140,6 @@ def run(path, variant):
         elif status:
             problem = f"it ended with {status}\n{said}"
         case(name, problem)
-    stop(background)
 
 
 def main():
@@ -155,9 +149,12 @@ def main():
     parser.add_argument("paths", nargs="+")
     options = parser.parse_args()
     for path in options.paths:
-        run(path, options.variant)
-    print(f"{passed} passed, {failed} failed")
-    sys.exit(1 if failed or not (passed or options.may_be_empty) else 0)
+        background = []
+        try:
+            run(path, options.variant, background)
+        finally:
+            stop(background)
+    runner.finish(options.may_be_empty)
 
 
 main()

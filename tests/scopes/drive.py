@@ -19,6 +19,7 @@ import tempfile
 import time
 import urllib.request
 
+import runner
 from unfired import unfired
 
 HERE = pathlib.Path(__file__).parent
@@ -212,7 +213,6 @@ def wait(holds):
 
 
 def main(made):
-    passed = failed = 0
     runs = [("packages", versions(made))]
     runs += [("pytest", tool("pytest", run_pytest, made)), ("vitest", tool("vitest", run_vitest, made))]
     runs += [(name, workers(name, made)) for name in ("pytest", "node:test")]
@@ -222,14 +222,11 @@ def main(made):
     for name, checks in runs:
         try:
             for what, wrong in checks:
-                passed, failed = passed + (not wrong), failed + bool(wrong)
-                print(f"FAIL {what}: {wrong}" if wrong else f"ok   {what}", flush=True)
+                runner.report(what, not wrong, wrong)
         except (AssertionError, OSError, subprocess.SubprocessError) as error:
-            failed += 1
-            print(f"FAIL {name}: {error}", flush=True)
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed or not passed else 0
+            runner.report(name, False, error)
+    runner.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main(pathlib.Path(sys.argv[1])))
+    main(pathlib.Path(sys.argv[1]))

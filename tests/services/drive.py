@@ -1,4 +1,4 @@
-"""Finds the cases in fixtures/, api/ and sdks/, and runs them in parallel against one server.
+"""Finds the cases in fixtures/, api/, sdks/ and retries/, and runs them in parallel against one server.
 
 drive.py [PART…] [SERVICE[:TEXT]…]
 """
@@ -7,22 +7,21 @@ import contextlib
 import os
 import runpy
 import sys
-import threading
-import traceback
-from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
 import completeness
 import conformance
 import programs
+import retries
+import runner
 import tomllib
 from harness import Mock
 
 from server import Server
 
 HERE = Path(__file__).resolve().parent
-PARTS = ["sdks", "fixtures", "api"]
+PARTS = ["retries", "sdks", "fixtures", "api"]
 
 
 def provider_of(path):
@@ -33,7 +32,6 @@ def provider_of(path):
 class Suite:
     def __init__(self, server, names):
         self.server, self.names = server, [name.partition(":")[::2] for name in names]
-        self.results, self.printing = [], threading.Lock()
 
     def wanted(self, stem, case=None):
         return not self.names or any(
@@ -43,30 +41,19 @@ class Suite:
     def files(self, pattern):
         return [path for path in sorted(HERE.glob(pattern)) if self.wanted(path.stem)]
 
-    def report(self, title, error=None):
-        with self.printing:
-            self.results.append(not error)
-            print(f"FAIL {title}: {error}" if error else f"ok   {title}", flush=True)
-
     @contextlib.contextmanager
     def guarded(self, title):
+        """Counts a file that cannot be loaded as a failure."""
         try:
             yield
         except Exception as error:
-            frames = [frame for frame in traceback.extract_tb(error.__traceback__) if Path(frame.filename).parent.parent == HERE]
-            places = "".join(f"\n       {Path(frame.filename).name}:{frame.lineno}: {frame.line}" for frame in frames)
-            self.report(title, f"{type(error).__name__}: {error}{places}")
-
-    def check(self, title, function, *arguments):
-        with self.guarded(title):
-            function(*arguments)
-            self.report(title)
+            runner.report(title, False, runner.describe(error))
 
     def jobs(self, path, cases):
         for name, function in cases:
             if self.wanted(path.stem, name):
                 title = f"{path.parent.name}/{path.stem}: {name}"
-                yield partial(self.check, title, function, Mock(self.server, provider_of(path)))
+                yield partial(runner.check, title, function, Mock(self.server, provider_of(path)))
 
     def fixtures(self):
         for path in self.files("fixtures/*.py"):
@@ -74,7 +61,7 @@ class Suite:
                 yield from self.jobs(path, conformance.cases(runpy.run_path(path)["FIXTURES"]))
         for provider, file in completeness.provider_files().items():
             if self.wanted(provider, "is complete"):
-                yield partial(self.check, f"fixtures/{provider}: is complete", self.check_complete, provider, file)
+                yield partial(runner.check, f"fixtures/{provider}: is complete", self.check_complete, provider, file)
 
     def check_complete(self, provider, file):
         paths = [path for path in HERE.glob("fixtures/*.py") if provider_of(path) == provider]
@@ -98,10 +85,15 @@ class Suite:
                         path, [(f"{n} is {case['verdict']}", partial(drill, n, case)) for n, case in cases.items()]
                     )
 
+    def retries(self):
+        for program, calls in retries.CALLS.items():
+            if chosen := [call for call in calls if self.wanted(call.provider, call.function)]:
+                yield partial(retries.check_calls, self.server, program, chosen)
+
     def count(self, program, cases):
         with contextlib.closing(programs.Worker(Mock(self.server, provider_of(program)), program)) as worker:
             for name, case in cases.items():
-                self.check(f"sdks/{program.stem}: {name} is counted", programs.check_counts, worker, name, case)
+                runner.check(f"sdks/{program.stem}: {name} is counted", programs.check_counts, worker, name, case)
 
 
 def main(arguments):
@@ -109,12 +101,9 @@ def main(arguments):
     with Server() as server:
         suite = Suite(server, [argument for argument in arguments if argument not in PARTS])
         jobs = [job for part in parts for job in getattr(suite, part)()]
-        with ThreadPoolExecutor(4) as pool:
-            list(pool.map(lambda job: job(), jobs))
-    passed, failed = suite.results.count(True), suite.results.count(False)
-    print(f"{passed} passed, {failed} failed")
-    return 0 if passed and not failed else 1
+        runner.in_parallel(lambda job: job(), jobs, 4)
+    runner.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    main(sys.argv[1:])

@@ -16,7 +16,7 @@ for await (const line of createInterface({ input: process.stdin })) {
   try {
     await functions[name](run)
   } catch (thrown) {
-    error = inspect(thrown).slice(0, 1500)
+    error = `${thrown?.constructor.name}\n${inspect(thrown).slice(0, 1500)}`
   }
   console.log(`\nended ${JSON.stringify(error)}`)
 }

@@ -17,6 +17,6 @@ for line in sys.stdin:
     error = None
     try:
         functions[name](run)
-    except Exception:
-        error = traceback.format_exc()[-1500:]
+    except Exception as raised:
+        error = f"{type(raised).__name__}\n{traceback.format_exc()[-1500:]}"
     print(f"\nended {json.dumps(error)}", flush=True)

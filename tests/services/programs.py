@@ -57,10 +57,10 @@ class Worker:
         self.kill()
         self.process.wait()
 
-    def run(self, function):
-        """Returns the function's error, if any."""
+    def run(self, function, argument=RUN):
+        """Returns the function's error, if any. Its first line is the name of the error's class."""
         if self.process.poll() is None:
-            print(function, RUN, file=self.process.stdin, flush=True)
+            print(function, argument, file=self.process.stdin, flush=True)
         for line in self.process.stdout:
             if line.startswith("ended "):
                 return json.loads(line.removeprefix("ended "))

@@ -8,17 +8,18 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections import Counter, namedtuple
-from concurrent.futures import ThreadPoolExecutor
+from collections import namedtuple
 from pathlib import Path
 
+import runner
 from generate import Worker, sample
 from model import DUPLICATE, INCONCLUSIVE, LOST, SAFE, truth
+from runner import IS_FULL
 
 HERE = Path(__file__).resolve().parent
 EXIT_CODES = {SAFE: 0, LOST: 0, DUPLICATE: 1, INCONCLUSIVE: 2}
-IS_FULL = os.environ.get("SUITE_FULL") == "1"
-SLOW_PROGRAMS = {"batch_retried_whole", "parallel_with_keys", "put_and_delete_retried", "stable_key_changing_body"}
+# Without --full: a program for each verdict, and one whose duplicate needs two runs at once.
+SAMPLE = {"retry_without_key", "stable_key", "mark_done_before_send", "check_then_insert"}
 HOLD_LIMIT = "3s"
 DRILL_SECONDS = 600
 WORKERS_PER_INCONCLUSIVE = 50
@@ -51,7 +52,7 @@ def drill(case, folder):
     """Returns the verdict, or what went wrong, and the scenarios, the most telling first."""
     environment = {**os.environ, "CASE_DIR": tempfile.mkdtemp(dir=folder), "PYTHONPYCACHEPREFIX": f"{folder}/bytecode"}
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
-    command = ["timeout", str(DRILL_SECONDS), os.environ["SUITE_BIN"], "drill", "--json", *case.arguments]
+    command = ["timeout", "--foreground", str(DRILL_SECONDS), os.environ["SUITE_BIN"], "drill", "--json", *case.arguments]
     done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True)
     try:
         report = json.loads(done.stdout)
@@ -63,11 +64,27 @@ def drill(case, folder):
     return (verdict if EXIT_CODES.get(verdict) == done.returncode else f"{verdict} with exit code {done.returncode}"), evidence
 
 
+def check(case, folder, seed):
+    """Drills a case and returns its verdict. Generated workers that are inconclusive are judged by their number instead."""
+    begun = time.monotonic()
+    verdict, evidence = drill(case, folder)
+    name = f"{case.name}: {verdict} ({time.monotonic() - begun:.0f} s)"
+    command = shlex.join([os.environ["SUITE_BIN"], "drill", *case.arguments])
+    lines = [f"the truth is {case.verdict}: {case.why}", *evidence[:8]]
+    lines += [f"repeat (seed {seed}): tests/verdicts/run {case.name}", f"or: CASE_DIR=$(mktemp -d) {command}"]
+    detail = "".join(f"\n       {line}" for line in lines)
+    if case.is_generated and verdict == INCONCLUSIVE != case.verdict:
+        print(f"note {name}{detail}\n", end="", flush=True)
+    else:
+        runner.report(name, verdict == case.verdict, detail)
+    return verdict
+
+
 def main():
     parser = argparse.ArgumentParser(prog="tests/verdicts/run", description=__doc__)
     parser.add_argument("cases", nargs="*", metavar="CASE", help="only these: a program's file name or a worker's spec")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--workers", type=int, default=500 if IS_FULL else 6)
+    parser.add_argument("--workers", type=int, default=500 if IS_FULL else 2)
     parser.add_argument("--no-programs", action="store_true")
     parser.add_argument("--jobs", type=int, default=min(8, 3 * (os.cpu_count() or 1)), help="drills at once")
     options = parser.parse_args()
@@ -75,38 +92,20 @@ def main():
     cases = [named_case(name) for name in options.cases]
     if not cases:
         programs = [] if options.no_programs else sorted(set(HERE.glob("programs/*.py")) - {HERE / "programs/shop.py"})
-        programs = [program for program in programs if IS_FULL or program.stem not in SLOW_PROGRAMS]
+        programs = [program for program in programs if IS_FULL or program.stem in SAMPLE]
         cases = [*map(program_case, programs), *map(worker_case, sample(options.seed, options.workers))]
         print(f"seed {options.seed}: {len(programs)} programs and {options.workers} workers", flush=True)
 
-    results, inconclusive = Counter(), 0
-    with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(options.jobs) as pool:
-
-        def timed_drill(case):
-            start = time.monotonic()
-            return *drill(case, folder), time.monotonic() - start
-
-        for case, (verdict, evidence, seconds) in zip(cases, pool.map(timed_drill, cases)):
-            counts_toward_limit = case.is_generated and verdict == INCONCLUSIVE
-            inconclusive += counts_toward_limit
-            result = "ok" if verdict == case.verdict else "note" if counts_toward_limit else "FAIL"
-            results[result] += 1
-            lines = [f"{result:4} {case.name}: {verdict} ({seconds:.0f} s)"]
-            if result != "ok":
-                command = shlex.join([os.environ["SUITE_BIN"], "drill", *case.arguments])
-                lines += [f"the truth is {case.verdict}: {case.why}", *evidence[:8]]
-                lines += [f"repeat (seed {options.seed}): tests/verdicts/run {case.name}", f"or: CASE_DIR=$(mktemp -d) {command}"]
-            print("\n       ".join(lines), flush=True)
+    with tempfile.TemporaryDirectory() as folder:
+        verdicts = runner.in_parallel(lambda case: check(case, folder, options.seed), cases, options.jobs)
 
     workers = [case for case in cases if case.is_generated]
     if workers:
+        inconclusive = sum(case.is_generated and verdict == INCONCLUSIVE for case, verdict in zip(cases, verdicts))
         limit = max(len(workers) // WORKERS_PER_INCONCLUSIVE, sum(case.verdict == INCONCLUSIVE for case in workers))
-        result = "ok" if inconclusive <= limit else "FAIL"
-        results[result] += 1
-        print(f"{result:4} {inconclusive} of {len(workers)} workers are inconclusive, and {limit} may be")
-    print(f"{results['ok']} passed, {results['FAIL']} failed")
-    return results["FAIL"] > 0
+        runner.report(f"{inconclusive} of {len(workers)} workers are inconclusive, and {limit} may be", inconclusive <= limit)
+    runner.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

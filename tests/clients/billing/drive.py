@@ -6,12 +6,12 @@
 import json
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from runner import finish, in_parallel, report
+from serving import ENV, Ackdrop
+
 HERE = Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "mail"))
-from suite import ENV, Ackdrop  # noqa: E402
 
 LOST = {"provider": "stripe", "mode": "drop-after-commit", "how": "close"}
 CHARGE, CHECKOUT = LOST | {"operation": "charges.create"}, LOST | {"operation": "checkout_sessions.create"}
@@ -37,9 +37,9 @@ STEPS = {
 
 
 def run(name, command):
-    """Has a program take its steps. Returns whether one went wrong."""
+    """Has a program take its steps."""
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
-    failed, counted = False, (0, 0)
+    counted = (0, 0)
     with Ackdrop() as ackdrop, subprocess.Popen([*command, ackdrop.url], env=ENV, **pipes) as program:
         for what, before, step, expected in STEPS[name]:
             if before:
@@ -50,16 +50,14 @@ def run(name, command):
             now = (counts["effects"].get("charge", 0), counts["duplicates"])
             found = (saw, now[0] - counted[0], now[1] - counted[1])
             counted = now
-            failed |= found != expected
-            print(f"ok   {name}: {what}" if found == expected else f"FAIL {name}: {what} ({found} instead of {expected})", flush=True)
+            report(f"{name}: {what}", found == expected, f"{found} instead of {expected}")
         idle = [fault for fault in ackdrop.call("/_faults")["faults"] if not fault["fired"]]
         assert not idle, f"{name}: these faults never fired: {idle}"
         program.stdin.close()
-    return failed
 
 
 if __name__ == "__main__":
     python, node = sys.argv[1:]
     shops = {"dj-stripe": [python, "-B", str(HERE / "shop.py")], "better-auth": ["node", f"{node}/shop.mjs"]}
-    with ThreadPoolExecutor() as pool:
-        sys.exit(any(list(pool.map(run, shops, shops.values()))))
+    in_parallel(lambda name: run(name, shops[name]), shops, 2)
+    finish()

@@ -16,7 +16,8 @@ import tomllib
 
 from clients import logged_in
 from postfix import Postfix
-from suite import Ackdrop
+from runner import finish, has_failed, report
+from serving import Ackdrop
 from table import rows, tables, update
 
 HERE = pathlib.Path(__file__).parent
@@ -58,16 +59,6 @@ def check(holds, why):
         raise AssertionError(why)
 
 
-class Report:
-    failed = 0
-
-    def case(self, name, problem=None):
-        self.failed += bool(problem)
-        # One write a line: clients run at the same time.
-        sys.stdout.write(f"FAIL {name}: {problem}\n" if problem else f"ok   {name}\n")
-        sys.stdout.flush()
-
-
 def main(made, write):
     faults = tomllib.loads((HERE / "faults.toml").read_text())
     expected = HERE / "expected.json"
@@ -77,7 +68,7 @@ def main(made, write):
         clients["Postfix"] = Postfix(SHORT)
     # Postfix logs in nowhere: the default scope is its own.
     scopes = {name: "default" if name == "Postfix" else f"c{i}" for i, name in enumerate(clients)}
-    report, measured = Report(), {name: {} for name in clients}
+    measured = {name: {} for name in clients}
 
     def case(ackdrop, name, fault):
         try:
@@ -87,7 +78,7 @@ def main(made, write):
             problem = got != want and f"measured {got}, expected {want}"
         except (AssertionError, OSError, subprocess.SubprocessError) as error:
             problem = str(error) or type(error).__name__
-        report.case(f"{name}, {fault}", problem)
+        report(f"{name}, {fault}", not problem, problem)
 
     def cases(ackdrop, name, of_session):
         for fault, about in faults.items():
@@ -98,7 +89,8 @@ def main(made, write):
     signal.signal(signal.SIGALRM, lambda *_: sys.exit("FAIL mail: it takes longer than 5 minutes"))
     signal.alarm(300)
     started = []
-    with Ackdrop() as ackdrop, concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+    # curl sends QUIT after its -m, and waits two minutes more for the answer.
+    with Ackdrop("--hang-cap", "10s") as ackdrop, concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
         try:
             for client in clients.values():
                 client.start(ackdrop.port)
@@ -113,13 +105,14 @@ def main(made, write):
 
     if "Postfix" not in clients:
         print("SKIPPED: Postfix, which starts only as root")
-        return 1 if report.failed or os.environ.get("CI") == "true" else 77
-    if write and not report.failed:
+        sys.exit(1 if has_failed() or os.environ.get("CI") == "true" else 77)
+    if write and not has_failed():
         expected.write_text(rows(measured))
-    if not report.failed:
-        report.case("README.md shows what was measured", update(HERE / "README.md", tables(faults, measured), write))
-    return 1 if report.failed else 0
+    if not has_failed():
+        problem = update(HERE / "README.md", tables(faults, measured), write)
+        report("README.md shows what was measured", not problem, problem)
+    finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main(pathlib.Path(sys.argv[1]), "--write" in sys.argv))
+    main(pathlib.Path(sys.argv[1]), "--write" in sys.argv)

@@ -17,6 +17,7 @@ from pathlib import Path
 
 import section
 import table
+from runner import finish, report
 from suite import BIN, ENVIRONMENT, ask, head_and_whole, running
 
 HERE = Path(__file__).resolve().parent
@@ -31,9 +32,9 @@ def main(arguments):
     assert [client for client, _ in programs] == list(CASES["clients"]), "a command for each client of cases.json"
     write = bool(os.environ.get("CLIENTS_WRITE"))
     expected = {} if write else table.read()
-    measured, failed = {}, 0
+    measured = {}
     with running(MOST_WAYS * len(FAULTS) + 1) as [admin, *listeners]:
-        failed += report("stripe: the cut lies inside the body", list(cut_inside_the_body(admin)))
+        report_problems("stripe: the cut lies inside the body", list(cut_inside_the_body(admin)))
         runs = [Run(client, command, admin, listeners) for client, command in programs]
         with ThreadPoolExecutor() as pool:
             for run in pool.map(Run.finished, runs):
@@ -41,22 +42,21 @@ def main(arguments):
                     if not write and values and values != expected.get(row):
                         problems.append(f"expected {table.words(expected.get(row))}")
                     measured[row] = values
-                    failed += report(f"{' '.join(row)}: {table.words(values)}", problems)
+                    report_problems(f"{' '.join(row)}: {table.words(values)}", problems)
     if None in measured.values():
-        return 1
+        sys.exit(1)
     if write:
         table.write(measured)
     elif measured.keys() != expected.keys():
-        failed += report("stripe: expected.tsv has the cases of cases.json", ["it has others"])
+        report_problems("stripe: expected.tsv has the cases of cases.json", ["it has others"])
     text = table.markdown(CASES["clients"], FAULTS, measured)
-    failed += report("stripe: README.md keeps the tables as measured", section.problems(text))
+    report_problems("stripe: README.md keeps the tables as measured", section.problems(text))
     print(text)
-    return 1 if failed else 0
+    finish()
 
 
-def report(what, problems):
-    print(f"FAIL {what} ({'; '.join(problems)})" if problems else f"ok   {what}", flush=True)
-    return bool(problems)
+def report_problems(what, problems):
+    report(what, not problems, "; ".join(problems))
 
 
 def cut_inside_the_body(admin):
@@ -152,4 +152,4 @@ def never(values, stats, listed, seen):
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    main(sys.argv[1:])

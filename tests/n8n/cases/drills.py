@@ -6,6 +6,7 @@ import subprocess
 from functools import partial
 
 from jobs import ORDER, Wrong, expect, fresh
+from runner import IS_FULL
 
 ONCE, CHARGED, MAILED = [1, 1], [2, 1], [1, 2]
 # How often charge and mail happened, by cell: the fault hit the call with this number.
@@ -15,7 +16,6 @@ NAIVE = {
 }
 # An email that never left waits for the sweeper, which alerts a person. Without the sweeper it is lost.
 MAIL = {'1:never-arrived': [0], '1:no-answer': [1], '1:error-answer': [1], 'twins': [1]}
-IS_FULL = bool(os.environ.get('SUITE_FULL'))
 # A whole drill finds more than two charges: `search-lag` has both a retry and a redelivery.
 NAIVE_SAYS = 'One order can be charged ' + ('' if IS_FULL else 'twice and emailed twice.')
 

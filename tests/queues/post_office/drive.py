@@ -8,6 +8,8 @@ import subprocess
 import sys
 import tempfile
 
+import runner
+
 OUTBOX = [sys.executable, "-B", str(pathlib.Path(__file__).resolve().parent / "outbox.py")]
 # The name, the variables, the verdict, the exit code and a part of the advice.
 CASES = [
@@ -28,14 +30,12 @@ def drill(variables):
     return json.loads(done.stdout), done.returncode
 
 
-failed = 0
 for name, variables, verdict, code, advice in CASES:
     report, real_code = drill(variables)
     fixes = " ".join(finding["fix"] for finding in report["findings"])
-    if (report["verdict"], real_code) == (verdict, code) and advice in fixes:
-        print(f"ok   django-post_office with {name}: {verdict}")
-    else:
-        failed += 1
-        print(f"FAIL django-post_office with {name}: {report['verdict']}, exit code {real_code}, {report['findings']}")
-print(f"{len(CASES) - failed} passed, {failed} failed")
-sys.exit(failed > 0)
+    runner.report(
+        f"django-post_office with {name} is {verdict}",
+        (report["verdict"], real_code) == (verdict, code) and advice in fixes,
+        f"{report['verdict']}, exit code {real_code}, {report['findings']}",
+    )
+runner.finish()

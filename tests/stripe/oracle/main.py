@@ -11,18 +11,17 @@ import expansions
 import objects
 import parameters
 import requests_of
+import runner
 import shapes
 from wire import Server
 
 
+def report(right, what, why=""):
+    runner.report(what, right, why)
+
+
 def main(ours, mock, spec, folder, journals):
     ours, mock = Server(ours), Server(mock)
-    counts = {True: 0, False: 0}
-
-    def report(right, what, why=""):
-        counts[right] += 1
-        print(f"ok   {what}" if right else f"FAIL {what}: {why}", flush=True)
-
     known = shapes.Known(pathlib.Path(__file__).parent / "differences.tsv")
     world = objects.World(ours)
     for kind, path in objects.PATHS.items():
@@ -51,8 +50,7 @@ def main(ours, mock, spec, folder, journals):
         requests_of.replay(journal, mock, known, report)
     for line in known.idle(requests=bool(journals)):
         report(False, f"differences.tsv {line}", "explains nothing any more")
-    print(f"{counts[True]} passed, {counts[False]} failed")
-    return 1 if counts[False] else 0
+    runner.finish()
 
 
 def compare(kind, path, world, ours, mock, known, report, folder):
@@ -92,4 +90,4 @@ def same(name, ours, theirs, known, report):
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1], sys.argv[2], sys.argv[3], sys.argv[4], sys.argv[5:]))
+    main(sys.argv[1], sys.argv[2], sys.argv[3], sys.argv[4], sys.argv[5:])

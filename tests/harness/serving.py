@@ -5,16 +5,19 @@ import os
 import subprocess
 import urllib.request
 
-# Every ACKDROP_… is a setting of it, and it refuses those that it does not know.
+# ackdrop reads every ACKDROP_… as a setting, and refuses those that it does not know.
 ENV = {name: value for name, value in os.environ.items() if not name.startswith("ACKDROP_")}
 
 
 class Ackdrop:
+    """Runs a server on free ports, with more flags. `url` is its HTTP listener, and `port` its SMTP port."""
+
+    def __init__(self, *flags):
+        self.flags = flags
+
     def __enter__(self):
         listen = ["--http", "127.0.0.1:0", "--smtp", "127.0.0.1:0", "--https", "off", "--smtps", "off", "--log", "off"]
-        # curl sends QUIT after its -m, and waits two minutes more for the answer.
-        listen += ["--hang-cap", "10s"]
-        command = [os.environ["SUITE_BIN"], "serve", *listen]
+        command = [os.environ["SUITE_BIN"], "serve", *listen, *self.flags]
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=ENV)
         for line in self.process.stdout:
             name, _, url = line.strip().partition(" ")
@@ -23,7 +26,7 @@ class Ackdrop:
             if name == "smtp":
                 self.port = int(url.rpartition(":")[2])
                 return self
-        raise SystemExit("ackdrop did not start")
+        raise RuntimeError("ackdrop did not start")
 
     def __exit__(self, *_):
         self.process.terminate()
