@@ -1,4 +1,4 @@
-# Every change runs .ci/run. Every night, and on request, it runs with the long repetitions too.
+# Every change runs .ci/run. Every night, and on request, it runs with the long repetitions and Docker too.
 name: CI
 on:
   push:
@@ -15,7 +15,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 360 || 90 }}
     env:
       FULL: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--full' || '' }}
     steps:
