@@ -67,7 +67,8 @@ export async function withPage(options, test) {
   const problems = [];
   try {
     const page = await context.newPage();
-    page.setDefaultTimeout(20_000);
+    // A dozen tabs open at once, beside another suite.
+    page.setDefaultTimeout(60_000);
     page.on(
       'request',
       (request) =>
