@@ -61,7 +61,7 @@ VERDICTS = {
     "claim_with_key": "safe", "claim_without_key": "duplicate", "insert": "duplicate", "upsert": "safe", "pooled": "safe",
 }
 EXIT_CODES = {"safe": 0, "lost": 0, "duplicate": 1}
-ONLY_FULL = {"new_keys", "marks_first", "asks_first", "naive, killed"}
+ONLY_FULL = {"new_keys", "marks_first", "asks_first", "naive, killed", "postgres: claim_with_key", "postgres: insert"}
 # Drills mostly wait, so several run at once.
 SHARES = 3
 BIN = os.environ["SUITE_BIN"]

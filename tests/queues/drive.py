@@ -18,7 +18,7 @@ import time
 import urllib.request
 
 from ports import free_port, listens
-from runner import check, finish, in_parallel
+from runner import IS_FULL, check, finish, in_parallel
 
 HERE = pathlib.Path(__file__).resolve().parent
 BIN = os.path.abspath(os.environ["SUITE_BIN"])
@@ -173,6 +173,7 @@ ENGINES = {
     "celery": (celery, CASES),
     "temporal": (temporal, CASES),
 }
+ONLY_FULL = [a_kill_with_default_timers_is_never_safe, a_worker_that_dies_at_its_restart_is_inconclusive]
 
 
 def run_in_shop(engine, packages, case):
@@ -188,6 +189,7 @@ def main():
     runs = []
     for name, packages in (argument.split("=", 1) for argument in sys.argv[1:]):
         engine, cases = ENGINES[name]
+        cases = [case for case in cases if IS_FULL or case not in ONLY_FULL]
         runs += [(f"{name}: {case.__name__.replace('_', ' ')}", run_in_shop, engine, packages, case) for case in cases]
     # A case mostly waits for timers.
     in_parallel(lambda run: check(*run), runs, 2)

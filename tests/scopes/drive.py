@@ -24,7 +24,7 @@ from unfired import unfired
 
 HERE = pathlib.Path(__file__).parent
 ROOT = HERE.resolve().parents[1]
-WORKERS, TESTS = 8, 240
+WORKERS, TESTS = (8, 240) if runner.IS_FULL else (4, 80)
 # What a test leaves behind: attempts by operation, outcome and fate.
 CHARGE = {("charges.create", "accepted", "withheld(close)"): 1, ("charges.create", "replayed", "answered"): 1}
 MAIL = {("messages.send", "accepted", "withheld(close)"): 1}

@@ -1,4 +1,4 @@
-// Run without a suite, eight files at a time, each in a process of its own. The first one starts the suite, and one dies in the middle.
+// Run without a suite, several files at a time, each in a process of its own. The first one starts the suite, and one dies in the middle.
 import { useAckdrop } from 'ackdrop'
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -11,7 +11,7 @@ const PROGRAM = "fetch('https://slack.com/api/chat.postMessage', { method: 'POST
 test('workers share a suite', async (t) => {
   const ackdrop = await useAckdrop(t)
   appendFileSync(process.env.SEEN, `${ackdrop.url}\n`)
-  if (import.meta.url.includes('workers-5')) process.kill(process.pid, 'SIGKILL')
+  if (import.meta.url.includes('workers-2')) process.kill(process.pid, 'SIGKILL')
   await setTimeout(Number(process.env.PAUSE ?? 0.1) * 1000)
 })
 
