@@ -1,0 +1,80 @@
+"""Runs the recorder, which is a unit test, on the labelled programs and workflows, and compresses what it writes."""
+
+import gzip
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+
+import catalog
+import lab
+import verdicts
+
+HERE = pathlib.Path(__file__).resolve().parent
+PROGRAMS = HERE.parent / "verdicts/programs"
+# A workflow that has no recording yet gets these scenarios. One that has a recording keeps its own.
+NEW_SCENARIOS = ["no-answer", "redelivered-later"]
+
+
+def build_recorder():
+    command = ["cargo", "test", "--locked", "--lib", "--no-run", "--message-format=json"]
+    messages = map(json.loads, subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines())
+    program = next(message["executable"] for message in messages if message.get("executable"))
+    return [program, "the_replay_of_a_recording", "--nocapture"]
+
+
+def save(name, value):
+    text = json.dumps(value, separators=(",", ":"))
+    (HERE / f"{name}.json.gz").write_bytes(gzip.compress(text.encode(), mtime=0))
+
+
+def record_program(recorder, program):
+    with tempfile.TemporaryDirectory() as folder:
+        output, seed = pathlib.Path(folder, "recording.json"), pathlib.Path(folder, "empty.toml")
+        # With a seed, the drill starts a server of its own.
+        seed.touch()
+        jobs = {str(output): ["--seed", str(seed), "--", sys.executable, "-B", str(program), "{run}"]}
+        subprocess.run(recorder, env=os.environ | {"CASE_DIR": folder, "RECORD_JOBS": json.dumps(jobs)}, check=True)
+        save(f"programs/{program.stem}", json.loads(output.read_text()))
+
+
+def workflow_arguments(file):
+    recording = HERE / "workflows" / f"{file}.gz"
+    scenarios = json.loads(gzip.decompress(recording.read_bytes()))["only"] if recording.exists() else NEW_SCENARIOS
+    only = [f"--only={scenario}" for scenario in scenarios]
+    return [file, *verdicts.TRUTH[file].get("with", []), "--n8n=2.41.1", "--credentials=credentials.json", *only]
+
+
+def record_workflows(recorder, binary, installed, files):
+    with lab.Lab(binary, None, None) as servers, tempfile.TemporaryDirectory() as folder:
+        jobs = {f"{folder}/recorded-{file}": workflow_arguments(file) for file in files}
+        env = verdicts.Verdicts(servers, installed, folder).env | {"RECORD_JOBS": json.dumps(jobs), "RECORD_CATALOG": folder}
+        subprocess.run(recorder, cwd=verdicts.CASES, env=env, check=True)
+
+        def read(name):
+            return json.loads(pathlib.Path(folder, name).read_text())
+
+        for file in files:
+            save(f"workflows/{file.removesuffix('.json')}", read(f"recorded-{file}"))
+        save("catalog", catalog.trimmed(read("nodes.json"), read("credentials.json")))
+
+
+def main():
+    binary, installed, *names = sys.argv[1:]
+    programs = {program.stem: program for program in sorted(PROGRAMS.glob("*.py")) if program.stem != "shop"}
+    workflows = {file.removesuffix(".json"): file for file in verdicts.TRUTH}
+    known = [*programs, *workflows]
+    if unknown := set(names) - set(known):
+        sys.exit(f"no such program or workflow: {', '.join(sorted(unknown))}. There are: {', '.join(known)}")
+    recorder = build_recorder()
+    for name, program in programs.items():
+        if name in (names or known):
+            record_program(recorder, program)
+    if files := [file for name, file in workflows.items() if name in (names or known)]:
+        record_workflows(recorder, binary, installed, files)
+
+
+if __name__ == "__main__":
+    main()
