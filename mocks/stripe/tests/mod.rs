@@ -8,7 +8,6 @@ mod catalog;
 mod checkout;
 mod collection;
 mod declines;
-mod decoder;
 mod disputes;
 mod events;
 mod expanded;

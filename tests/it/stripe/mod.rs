@@ -12,7 +12,6 @@ mod n8n;
 mod races;
 mod recorded;
 mod schedule;
-mod sdk;
 mod sequences;
 mod slow;
 mod webhooks;

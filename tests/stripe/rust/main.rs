@@ -5,6 +5,7 @@
 )]
 
 mod decode;
+mod expanded;
 mod known;
 mod plain;
 mod program;
@@ -37,7 +38,10 @@ async fn main() -> ExitCode {
     let mut report = Report { failed: false };
     match &args.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["decode", folder] => decode::run(folder.as_ref(), &mut report),
-        ["program", url, lagging, scope] => program::run(url, lagging, scope, &mut report).await,
+        ["program", url, lagging, scope] => {
+            program::run(url, lagging, scope, &mut report).await;
+            expanded::run(url, &mut report);
+        }
         _ => {
             println!("usage: case program URL LAGGING SCOPE | case decode FOLDER");
             return ExitCode::from(2);
