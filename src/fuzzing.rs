@@ -82,7 +82,7 @@ pub fn form(input: &[u8]) {
 
 /// Reads an n8n workflow file.
 pub fn workflow(input: &[u8]) {
-    crate::n8n::fuzz(input);
+    crate::n8n::prepare::fuzz::fuzz(input);
 }
 
 /// Follows a PostgreSQL connection. Each turn begins with whose it is (odd: the client's) and its length in two bytes.

@@ -11,6 +11,7 @@
 //! - [`server`]: the suite's HTTP and SMTP listeners, and the choice of the provider that gets a request.
 //! - [`admin`]: the admin API under `/_`, one file per resource.
 //! - [`page`]: the page at `/`, which uses the admin API alone.
+//! - [`n8n`]: drills and repairs n8n workflow files, in a temporary n8n.
 //! - [`drill`]: runs a workflow again and again, and loses one answer at a time.
 //! - [`expect`]: expectations over counts: their grammar, the wait until they hold, the evidence.
 //! - [`mocks`]: the providers. They know nothing of each other, of faults, of sockets or of counts.
@@ -24,11 +25,11 @@
 //! - `mime`: headers, parts and charsets of emails and multipart bodies.
 //! - [`store`]: all state, and `transact`, which changes it for an attempt.
 //! - [`ledger`]: outcomes, fates, counts, the journal, the removal of secrets.
-//! - [`n8n`]: the temporary n8n that runs a workflow file, and the stubs that the workflow needs.
 //! - [`client`]: a client for the admin API.
 //! - `firewall`: keeps started processes from connecting to web and mail ports.
 //! - `input`: the one reader of users' files and standard input.
 //! - `terminal`: users' text made safe to print.
+//! - `text`: the words of a name, and UUIDs.
 //! - `compression`: compressed HTTP bodies.
 //! - [`duration`]: durations as users write them.
 
@@ -60,6 +61,7 @@ pub mod server;
 pub mod store;
 pub mod suite;
 mod terminal;
+mod text;
 
 use deprecated::renamed;
 pub use suite::Suite;

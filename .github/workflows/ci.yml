@@ -30,7 +30,7 @@ jobs:
             ~/.cache/ackdrop
             ~/.cargo/registry
             ~/go/pkg/mod
-          key: tests${{ env.FULL }}-${{ hashFiles('Cargo.toml', 'Cargo.lock', 'tests/**/package-lock.json', 'tests/**/requirements.txt') }}
+          key: tests${{ env.FULL }}-${{ hashFiles('Cargo.toml', '**/Cargo.lock', '**/package-lock.json', 'tests/**/requirements.txt') }}
           restore-keys: tests${{ env.FULL }}-
       - if: env.FULL # for Temporal's dev server
         uses: mamba-org/setup-micromamba@v2.0.5

@@ -17,6 +17,7 @@ impl DescribedProvider {
             matches!(request.method, Method::PUT | Method::DELETE) && route.is_none_or(|route| route.action.is_none());
         RequestDetails {
             key_place: self.key_settings(call).map(KeySettings::place),
+            key_header: self.key_settings(call).and_then(KeySettings::header_name),
             service: description.title.clone(),
             advice: route.and_then(|route| route.advice.clone()),
             is_removal: route

@@ -97,14 +97,7 @@ fn spaced_words(value: &Value) -> String {
 }
 
 fn is_uuid(value: &Value) -> bool {
-    let groups = value.as_str().unwrap_or_default().split('-');
-    let length = |group: &str| {
-        group
-            .bytes()
-            .all(|byte| byte.is_ascii_hexdigit())
-            .then_some(group.len())
-    };
-    groups.map(length).eq([8, 4, 4, 4, 12].map(Some))
+    value.as_str().is_some_and(crate::text::is_uuid)
 }
 
 fn hex(bytes: &[u8]) -> String {

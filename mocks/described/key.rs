@@ -151,6 +151,15 @@ impl KeySettings {
             .collect()
     }
 
+    /// Returns the header that takes the key, unless the file names another place for it.
+    pub(super) fn header_name(&self) -> Option<String> {
+        let is_only_place = self.place.is_none() && self.body.is_none();
+        self.header
+            .as_ref()
+            .filter(|_| is_only_place)
+            .map(|header| capitalized(&header.0))
+    }
+
     /// Says where a client puts the key.
     pub(super) fn place(&self) -> String {
         match (&self.place, &self.body, &self.header) {

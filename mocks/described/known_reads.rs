@@ -3,6 +3,7 @@
 use http::Method;
 
 use crate::attempt::HttpRequest;
+use crate::faults::WildcardPattern;
 use crate::ledger::Reply;
 
 /// A part of the host, a pattern for the path in which `*` is any text, and the response.
@@ -33,21 +34,8 @@ pub(super) fn reply(request: &HttpRequest) -> Option<Reply> {
     if is_signed && matches!(request.query.as_str(), "location" | "location=") {
         return Some(Reply::new(200, BUCKET_LOCATION).header("content-type", "application/xml"));
     }
-    let (.., body) = JSON_READS
-        .iter()
-        .find(|(host, path, _)| request.base_url.contains(host) && matches(path, &request.path))?;
+    let (.., body) = JSON_READS.iter().find(|(host, path, _)| {
+        request.base_url.contains(host) && WildcardPattern::new(*path).matches(&request.path)
+    })?;
     Some(Reply::new(200, *body).header("content-type", "application/json"))
-}
-
-fn matches(pattern: &str, path: &str) -> bool {
-    let Some((start, rest)) = pattern.split_once('*') else {
-        return pattern == path;
-    };
-    let Some(path) = path.strip_prefix(start) else {
-        return false;
-    };
-    match rest.split_once('*') {
-        None => path.ends_with(rest),
-        Some((middle, _)) => path.find(middle).is_some_and(|at| matches(rest, &path[at..])),
-    }
 }

@@ -124,6 +124,7 @@ impl Provider for OrderApi {
     fn describe(&self, _: &HttpRequest, _: &OrderCall) -> RequestDetails {
         RequestDetails {
             key_place: Some("the Idempotency-Key header".to_owned()),
+            key_header: Some("Idempotency-Key".to_owned()),
             ..RequestDetails::default()
         }
     }

@@ -231,17 +231,10 @@ fn allows_null(schema: &Value) -> bool {
 
 /// Returns whether the name of a property says that it holds an id.
 fn is_id(name: &str) -> bool {
-    let mut spaced = String::new();
-    for letter in name.chars() {
-        if letter.is_ascii_uppercase() && spaced.ends_with(|before: char| before.is_ascii_lowercase()) {
-            spaced.push(' ');
-        }
-        spaced.push(letter);
-    }
-    let spaced = spaced.to_ascii_lowercase();
-    match spaced.rsplit_once([' ', '_', '-']) {
-        Some((_, last)) => ID_WORDS.contains(&last) || NUMBER_WORDS.contains(&last),
-        None => ID_WORDS.contains(&spaced.as_str()),
+    match &crate::text::name_words(name)[..] {
+        [] => false,
+        [only] => ID_WORDS.contains(&only.as_str()),
+        [.., last] => ID_WORDS.contains(&last.as_str()) || NUMBER_WORDS.contains(&last.as_str()),
     }
 }
 

@@ -106,6 +106,7 @@ impl Provider for Stripe {
     fn describe(&self, _: &HttpRequest, _: &StripeCall) -> RequestDetails {
         RequestDetails {
             key_place: Some("the Idempotency-Key header".to_owned()),
+            key_header: Some("Idempotency-Key".to_owned()),
             search_lags: true,
             ..RequestDetails::default()
         }

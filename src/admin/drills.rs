@@ -19,7 +19,12 @@ use super::query::AdminQuery;
 use super::{AdminContext, AdminError};
 use crate::client::SuiteClient;
 use crate::deliver::{DeliveryTarget, SendErrorKind};
-use crate::drill::{self, DrillError, DrillOptions, DrillOutcome, DrillStep, Trigger, report};
+use crate::drill::error::DrillError;
+use crate::drill::options::{DrillOptions, HOLD_LIMIT, JOBS, QUIET, TIMEOUT, flags};
+use crate::drill::outcome::DrillOutcome;
+use crate::drill::runner;
+use crate::drill::runner::DrillStep;
+use crate::drill::target::{EventRequest, UrlTarget};
 use crate::duration;
 
 /// The number of drills whose results are kept.
@@ -120,7 +125,7 @@ impl StartedDrill {
             Some(Err(error @ DrillError::Stopped)) => ("stopped", Some(error)),
             Some(Err(error)) => ("failed", Some(error)),
         };
-        let mut result = self.report.as_ref().map(report::json);
+        let mut result = self.report.as_ref().map(crate::drill::report::json);
         if let Some(result) = result
             .as_mut()
             .filter(|result| self.end.is_none() && result["verdict"] != "duplicate")
@@ -191,7 +196,7 @@ pub(super) async fn start(
     admin.pipeline.tasks.spawn(async move {
         let (sender, mut progress) = unbounded_channel();
         let run = async {
-            let result = drill::run(&drill, &sender).await;
+            let result = runner::run(&drill, &sender).await;
             drop(sender);
             result
         };
@@ -223,7 +228,7 @@ impl DrillRequest {
             Some(text) => duration::parse(text)
                 .map_err(|why| AdminError::bad(format!("`{name}` is `{text}` and {why}, as in 6s"))),
         };
-        let timeout = time("timeout", &self.timeout, drill::TIMEOUT)?;
+        let timeout = time("timeout", &self.timeout, TIMEOUT)?;
         let wrong_url = |status, text: String| AdminError {
             problems: Some(json!([{"field": "url", "why": text}])),
             ..super::error(status, text)
@@ -242,8 +247,8 @@ impl DrillRequest {
         // The caller's name for this suite also leads the caller's terminal here.
         let host = headers.get(HOST).and_then(|host| host.to_str().ok());
         let host = host.filter(|host| !matches!(*host, "localhost:8080" | "127.0.0.1:8080"));
-        let flags = drill::flags(host.map(|host| format!("http://{host}")).as_deref(), scope.as_deref());
-        let trigger = Trigger::Request {
+        let flags = flags(host.map(|host| format!("http://{host}")).as_deref(), scope.as_deref());
+        let request = EventRequest {
             method: Method::from_bytes(method.as_bytes())
                 .map_err(|_| AdminError::bad(format!("`{method}` is no method")))?,
             url: self.url.clone(),
@@ -257,14 +262,14 @@ impl DrillRequest {
             } else {
                 text(&self.body)
             },
-            sender: Box::new(sender),
+            sign: None,
         };
         Ok(DrillOptions {
             flags,
-            quiet: time("quiet", &self.quiet, drill::QUIET)?,
+            quiet: time("quiet", &self.quiet, QUIET)?,
             timeout,
-            hold_limit: time("hold_limit", &self.hold_limit, drill::HOLD_LIMIT)?,
-            jobs: self.jobs.map_or(drill::JOBS, |jobs| jobs.get().into()),
+            hold_limit: time("hold_limit", &self.hold_limit, HOLD_LIMIT)?,
+            jobs: self.jobs.map_or(JOBS, |jobs| jobs.get().into()),
             once: self.once,
             model_retry: self.model_retry.unwrap_or(true),
             model_tools: self.model_tools.clone(),
@@ -273,7 +278,7 @@ impl DrillRequest {
             assumptions: parse_all("assume", &self.assume)?,
             ..DrillOptions::new(
                 own_client(admin, headers, scope)?,
-                trigger,
+                Arc::new(UrlTarget::new(request, sender)),
                 admin.pipeline.stop.child_token(),
             )
         })
@@ -349,9 +354,11 @@ pub(super) async fn report(
         .find(|drill| drill.id == id)
         .ok_or_else(|| unknown(&id))?;
     match (&drill.end, &drill.report) {
-        (Some(_), Some(report)) => {
-            Ok(([("content-type", "text/html; charset=utf-8")], report::html(report)).into_response())
-        }
+        (Some(_), Some(report)) => Ok((
+            [("content-type", "text/html; charset=utf-8")],
+            crate::drill::report::html(report),
+        )
+            .into_response()),
         _ => Err(super::error(
             StatusCode::NOT_FOUND,
             format!("`{id}` has no report; GET /_drills/{id} says why"),

@@ -46,7 +46,7 @@ const EFFECT: Type = object!("Effect" { kind: Text, id: Text, count: Count });
 const FIRED_RULE: Type = object!("FiredRule" { rule: Text, mode: Text, how: Optional(&Text) });
 const SUMMARY: Type = object!("Summary" {
     service: Text, transport: Word(|| vec!["http", "smtp", "sql", "tcp"]), endpoint: Text, fields: Map(&Text), key: OrNull(&Text),
-    key_place: OrNull(&Text), key_mismatch: Flag, advice: OrNull(&Text), modelled: Flag, search_lags: Flag,
+    key_place: OrNull(&Text), key_header: OrNull(&Text), key_mismatch: Flag, advice: OrNull(&Text), modelled: Flag, search_lags: Flag,
     model: Optional(&object! {
         tools: TEXTS, follows: OrNull(&Text), calls: OrNull(&Text), is_retry: Flag, may_retry: Flag, shows_run: Flag,
     }),

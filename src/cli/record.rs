@@ -18,7 +18,7 @@ use crate::relay::RelaySpec;
 use provider_file::{RecordedCall, is_loopback};
 
 /// The longest answer that a relay keeps whole.
-const MOST: u64 = 64 << 10;
+const MAX_RESPONSE_BYTES: u64 = 64 << 10;
 
 /// The arguments of `ackdrop record`.
 ///
@@ -193,7 +193,7 @@ fn recorded(attempt: &Entry) -> Result<RecordedCall, String> {
     if attempt
         .relayed
         .as_ref()
-        .is_some_and(|relayed| relayed.down > content.len() as u64 && relayed.down > MOST)
+        .is_some_and(|relayed| relayed.down > content.len() as u64 && relayed.down > MAX_RESPONSE_BYTES)
     {
         return Err("its answer is longer than 64 KiB".to_owned());
     }

@@ -8,14 +8,14 @@ use crate::faults::WildcardPattern;
 /// A declaration such as `idempotent=POST api.shop.example/orders/*`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Assumption {
-    pub(super) kind: Assumed,
+    pub(crate) kind: Assumed,
     /// The endpoints that it is about, with `*` as a wildcard.
-    pub(super) pattern: String,
+    pub(crate) pattern: String,
 }
 
 /// What is declared about a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Assumed {
+pub(crate) enum Assumed {
     ReadOnly,
     Idempotent,
     KeyEnforced,
@@ -35,19 +35,19 @@ const KINDS: [(&str, Assumed); 5] = [
 
 impl Assumption {
     /// Returns whether it is about an endpoint. The pattern may leave out the method.
-    pub(super) fn covers(&self, endpoint: &str) -> bool {
+    pub(crate) fn covers(&self, endpoint: &str) -> bool {
         let pattern = WildcardPattern::new(self.pattern.replace("{run}", "*"));
         pattern.matches(endpoint) || endpoint.split_once(' ').is_some_and(|(_, rest)| pattern.matches(rest))
     }
 }
 
 /// Returns whether one of the assumptions declares this about an endpoint.
-pub(super) fn is_assumed(assumptions: &[Assumption], kind: Assumed, endpoint: &str) -> bool {
+pub(crate) fn is_assumed(assumptions: &[Assumption], kind: Assumed, endpoint: &str) -> bool {
     assumptions.iter().any(|one| one.kind == kind && one.covers(endpoint))
 }
 
 /// Returns whether the user has declared that it does not matter what the calls to an endpoint do.
-pub(super) fn is_excused(assumptions: &[Assumption], endpoint: &str) -> bool {
+pub(crate) fn is_excused(assumptions: &[Assumption], endpoint: &str) -> bool {
     let kinds = [Assumed::ReadOnly, Assumed::Idempotent, Assumed::Repeatable];
     kinds.into_iter().any(|kind| is_assumed(assumptions, kind, endpoint))
 }

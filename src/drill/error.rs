@@ -24,7 +24,7 @@ pub enum DrillError {
 
 impl DrillError {
     /// Adds a line to an error of the workflow.
-    pub(super) fn with_line(self, line: &str) -> Self {
+    pub(crate) fn with_line(self, line: &str) -> Self {
         match self {
             Self::Workflow(why) => Self::Workflow(format!("{why}\n{line}")),
             Self::NotStarted(why) => Self::NotStarted(format!("{why}\n{line}")),

@@ -7,14 +7,11 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 use super::assumption::Assumption;
-use super::repeat::{quoted_without_secrets, script_without_secrets};
 use super::scenario::{Injection, Redelivery, ScenarioName};
-use super::trigger::Trigger;
-use super::worker::WorkerCommands;
+use super::shell::{quoted_without_secrets, script_without_secrets};
+use super::target::{Target, TargetKind, TargetTraits, WorkerCommands};
 use crate::client::SuiteClient;
-use crate::deliver::{SignatureScheme, SigningSecret};
 use crate::firewall::Firewall;
-use crate::n8n::{Insight, Workflow};
 
 /// How long nothing must come until a run is over, unless the user says otherwise: above the longest wait between two tries of n8n.
 pub const QUIET: Duration = Duration::from_secs(6);
@@ -32,9 +29,7 @@ pub(crate) struct DrillOptions {
     pub(crate) client: SuiteClient,
     /// Whether the drill started that server on ports of its own, so that only what the drill starts can call it.
     pub(crate) is_private: bool,
-    pub(crate) trigger: Trigger,
-    /// Signs the event of a request.
-    pub(crate) sign: Option<SigningSecret>,
+    pub(crate) target: Arc<dyn Target>,
     /// How long nothing must come until a run counts as over.
     pub(crate) quiet: Duration,
     /// The time limit of a run.
@@ -48,7 +43,7 @@ pub(crate) struct DrillOptions {
     /// The tools that the scripted model calls, or none for all.
     pub(crate) model_tools: Vec<String>,
     /// What finishes jobs that were left unfinished. It runs twice after each job.
-    pub(crate) sweep: Option<Trigger>,
+    pub(crate) sweep: Option<Arc<dyn Target>>,
     pub(crate) worker: Option<WorkerCommands>,
     /// The variables that point a restarted worker at the server.
     pub(crate) worker_env: BTreeMap<String, String>,
@@ -80,12 +75,11 @@ pub fn flags(url: Option<&str>, scope: Option<&str>) -> String {
 
 impl DrillOptions {
     /// Makes a drill with the default settings.
-    pub(crate) fn new(client: SuiteClient, trigger: Trigger, stop: CancellationToken) -> Self {
+    pub(crate) fn new(client: SuiteClient, target: Arc<dyn Target>, stop: CancellationToken) -> Self {
         Self {
             client,
             is_private: false,
-            trigger,
-            sign: None,
+            target,
             quiet: QUIET,
             timeout: TIMEOUT,
             hold_limit: HOLD_LIMIT,
@@ -108,44 +102,33 @@ impl DrillOptions {
         }
     }
 
-    pub(super) fn is_command(&self) -> bool {
-        matches!(self.trigger, Trigger::Command { .. })
-    }
-
-    pub(super) fn workflow(&self) -> Option<&Workflow> {
-        match &self.trigger {
-            Trigger::Workflow { workflow, .. } => Some(workflow),
-            _ => None,
-        }
-    }
-
-    pub(super) fn insight(&self) -> Option<&Arc<Insight>> {
-        self.workflow().map(|workflow| &workflow.insight)
+    pub(crate) fn traits(&self) -> &TargetTraits {
+        self.target.traits()
     }
 
     /// Returns whether a scenario only leads to a warning: it takes a person's doing, or a trigger that misfires.
-    pub(super) fn only_warns(&self, name: ScenarioName) -> bool {
-        let is_second_start = name.call.is_none() && name != ScenarioName::BASELINE && !self.trigger.can_come_twice();
+    pub(crate) fn only_warns(&self, name: ScenarioName) -> bool {
+        let is_second_start = name.call.is_none() && name != ScenarioName::BASELINE && !self.traits().can_come_twice;
         is_second_start || name.scenario.redelivery == Redelivery::ManualRetry
     }
 
     /// Returns whether a scenario kills a process that all runs share.
-    pub(super) fn kills_worker(&self, name: ScenarioName) -> bool {
-        name.scenario.fault == Injection::Kill && (self.worker.is_some() || self.workflow().is_some())
+    pub(crate) fn kills_worker(&self, name: ScenarioName) -> bool {
+        name.scenario.fault == Injection::Kill && (self.worker.is_some() || self.traits().is_hosted())
     }
 
     /// Returns whether only what the drill starts can call, so that a run is over when its processes or executions have ended.
-    pub(super) fn is_self_contained(&self) -> bool {
-        self.is_private && (self.is_command() || self.workflow().is_some()) && self.worker.is_none()
+    pub(crate) fn is_self_contained(&self) -> bool {
+        self.is_private && self.traits().kind != TargetKind::Url && self.worker.is_none()
     }
 
     /// Returns whether the sender of the event sends it again after an error.
-    pub(super) fn redelivers(&self) -> bool {
-        !self.once && self.trigger.reports_errors()
+    pub(crate) fn redelivers(&self) -> bool {
+        !self.once && self.traits().reports_errors
     }
 
     /// Returns the flags that choose the scenarios and how many run at once, each with a space after it.
-    pub(super) fn selection(&self) -> String {
+    pub(crate) fn selection(&self) -> String {
         let only = self.only.iter().map(|name| format!("--only {name} "));
         let skip = self.skip.iter().map(|name| format!("--skip {name} "));
         let jobs = (self.jobs != JOBS).then(|| format!("--jobs {} ", self.jobs));
@@ -153,7 +136,7 @@ impl DrillOptions {
     }
 
     /// Returns the arguments of `ackdrop drill` that repeat a scenario as it was run. A secret becomes a variable.
-    pub(super) fn command_line(&self) -> String {
+    pub(crate) fn command_line(&self) -> String {
         let mut line = self.flags.clone();
         let mut add = |name: &str, value: &str| {
             let is_script = name == "sweep" || name.starts_with("worker-");
@@ -187,15 +170,8 @@ impl DrillOptions {
         for tool in &self.model_tools {
             add("model-tool", tool);
         }
-        match &self.sweep {
-            Some(Trigger::Request { method, url, body, .. }) => {
-                add("sweep", &format!("{method} {url}"));
-                if !body.is_empty() {
-                    add("sweep-data", body);
-                }
-            }
-            Some(Trigger::Command { words, .. }) => add("sweep", words.last().map_or("", String::as_str)),
-            Some(Trigger::Workflow { .. }) | None => {}
+        for (name, value) in self.sweep.iter().flat_map(|sweep| &sweep.traits().sweeper_flags) {
+            add(name, value);
         }
         if let Some(worker) = &self.worker {
             add("worker-kill", &worker.kill);
@@ -209,21 +185,16 @@ impl DrillOptions {
         if !self.model_retry {
             line += "--no-model-retry ";
         }
-        match self.sign.as_ref().map(SigningSecret::scheme) {
-            Some(SignatureScheme::Stripe) => line += "--sign \"stripe:${SIGNING_SECRET:?}\" ",
-            Some(SignatureScheme::Standard) => line += "--sign \"standard:${SIGNING_SECRET:?}\" ",
-            None => {}
-        }
-        line + &if self.is_demo {
-            "--demo".to_owned()
+        line + if self.is_demo {
+            "--demo"
         } else {
-            self.trigger.arguments()
+            &self.traits().arguments
         }
     }
 }
 
 /// Writes a time as a flag takes it.
-pub(super) fn duration_text(time: Duration) -> String {
+pub(crate) fn duration_text(time: Duration) -> String {
     match time.subsec_millis() {
         0 => format!("{}s", time.as_secs()),
         _ => format!("{}ms", time.as_millis()),

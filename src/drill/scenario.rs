@@ -13,15 +13,15 @@ pub(crate) struct Scenario {
     pub(crate) story: &'static str,
     /// The column of the report's table that shows it.
     pub(crate) column: &'static str,
-    pub(super) point: Point,
-    pub(super) fault: Injection,
-    pub(super) redelivery: Redelivery,
-    pub(super) applies: Applies,
+    pub(crate) point: Point,
+    pub(crate) fault: Injection,
+    pub(crate) redelivery: Redelivery,
+    pub(crate) applies: Applies,
 }
 
 /// The moment at which a fault meets its call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Point {
+pub(crate) enum Point {
     BeforeCommit,
     AfterCommit,
     /// Before the commit of the call that follows it.
@@ -32,7 +32,7 @@ pub(super) enum Point {
 
 /// What is done to the call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Injection {
+pub(crate) enum Injection {
     None,
     /// The connection closes.
     Drop,
@@ -56,7 +56,7 @@ pub(super) enum Injection {
 
 /// When the event comes again. It always does so once after an error, as from a webhook sender or a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Redelivery {
+pub(crate) enum Redelivery {
     AfterError,
     /// Also after a success, with this pause.
     Always(Duration),
@@ -69,7 +69,7 @@ pub(super) enum Redelivery {
 
 /// The calls for which a scenario can show something new.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Applies {
+pub(crate) enum Applies {
     Always,
     Http,
     Sql,
@@ -83,7 +83,7 @@ pub(super) enum Applies {
 }
 
 /// The run without a fault, with which all others are compared.
-pub(super) static BASELINE: Scenario = Scenario {
+pub(crate) static BASELINE: Scenario = Scenario {
     name: "baseline",
     story: "nothing fails",
     column: "baseline",
@@ -95,7 +95,7 @@ pub(super) static BASELINE: Scenario = Scenario {
 
 /// All scenarios. Of those that show one finding, the first is given as its example, so the quick ones come first.
 #[rustfmt::skip]
-pub(super) static SCENARIOS: [Scenario; 19] = {
+pub(crate) static SCENARIOS: [Scenario; 19] = {
     use {Applies::*, Injection::*, Point::*, Redelivery::*};
     const fn row(
         name: &'static str, column: &'static str, (point, fault): (Point, Injection), redelivery: Redelivery, applies: Applies,
@@ -131,12 +131,12 @@ pub(super) static SCENARIOS: [Scenario; 19] = {
 
 impl Scenario {
     /// Returns whether it can take as long as the hold limit.
-    pub(super) fn waits(&self) -> bool {
+    pub(crate) fn waits(&self) -> bool {
         matches!(self.fault, Injection::Hold | Injection::CommitLate)
     }
 
     /// Returns its place in [`SCENARIOS`]. The baseline comes before all.
-    pub(super) fn rank(&self) -> Option<usize> {
+    pub(crate) fn rank(&self) -> Option<usize> {
         SCENARIOS.iter().position(|known| known == self)
     }
 }
@@ -160,13 +160,13 @@ pub(crate) struct ScenarioName {
 }
 
 impl ScenarioName {
-    pub(super) const BASELINE: Self = Self {
+    pub(crate) const BASELINE: Self = Self {
         call: None,
         scenario: &BASELINE,
     };
 
     /// Returns the scenario that only holds the response to a call.
-    pub(super) fn held(call: usize) -> Self {
+    pub(crate) fn held(call: usize) -> Self {
         let scenario = SCENARIOS.iter().find(|scenario| scenario.fault == Injection::Hold);
         Self {
             call: Some(call),
@@ -175,12 +175,12 @@ impl ScenarioName {
     }
 
     /// Returns whether this name stands for the other one.
-    pub(super) fn selects(self, other: Self) -> bool {
+    pub(crate) fn selects(self, other: Self) -> bool {
         self.scenario == other.scenario && (self.call.is_none() || self.call == other.call)
     }
 
     /// Returns the call that meets the fault.
-    pub(super) fn faulted_call(self) -> Option<usize> {
+    pub(crate) fn faulted_call(self) -> Option<usize> {
         Some(self.call? + usize::from(self.scenario.point == Point::NextCall))
     }
 }

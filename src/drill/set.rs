@@ -16,6 +16,10 @@ pub(crate) struct Subject {
 }
 
 impl Subject {
+    pub(crate) fn is_same_branch(&self, other: &Self) -> bool {
+        (&self.trigger, &self.reach) == (&other.trigger, &other.reach)
+    }
+
     /// Returns it in one line: `orders.json: Send receipts (Webhook)`.
     pub(crate) fn title(&self) -> String {
         let mut title = self.file.clone();

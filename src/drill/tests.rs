@@ -1,18 +1,17 @@
 //! Verdicts and findings on runs that are written down here, so that no process starts.
 
+pub(crate) mod recording;
+pub(crate) mod replay;
+
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use super::baseline::Baseline;
-use super::call_names::{call_names, tell_apart};
-use super::outcome::DrillOutcome;
+use super::observed::{EndKind, Request, Run, TriggerEnd, Try, TryReason};
+use super::outcome::{DrillOutcome, call_names, tell_apart};
 use super::report;
-use super::request::Request;
-use super::run::{Run, Try, TryReason};
-use super::scenario_result::ScenarioResult;
-use super::trigger_end::{EndKind, TriggerEnd};
+use super::verdict::{Baseline, ScenarioResult};
 use crate::ledger::summary::{Category, Change, Fields, Summary};
 use crate::ledger::{Fate, Outcome};
 

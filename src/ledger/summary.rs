@@ -24,6 +24,8 @@ pub(crate) struct Summary {
     pub(crate) key: Option<String>,
     /// Where the provider takes a key that it enforces. None if it accepts duplicates.
     pub(crate) key_place: Option<String>,
+    /// The header that takes the key, if that place is a header.
+    pub(crate) key_header: Option<String>,
     /// Whether the request was rejected because its key was used with other parameters.
     pub(crate) key_mismatch: bool,
     /// What else the service offers against a duplicate of this request.
@@ -122,6 +124,8 @@ pub struct RequestDetails {
     pub(crate) service: Option<String>,
     pub(crate) transport: Transport,
     pub(crate) key_place: Option<String>,
+    /// The header that takes the key, if that place is a header.
+    pub(crate) key_header: Option<String>,
     pub(crate) key_mismatch: AtomicBool,
     pub(crate) advice: Option<String>,
     pub(crate) search_lags: bool,

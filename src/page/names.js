@@ -1,4 +1,4 @@
-// What people call providers and their effects. A drill has the same words: see src/drill/names.rs.
+// What people call providers and their effects. A drill has the same words: see src/drill/outcome/names.rs.
 
 /**
  * @typedef {{ name: string, kind: string, effects: string[] }} Operation

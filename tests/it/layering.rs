@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The modules, each with its height: a module may use what is lower, and its own.
-const HEIGHTS: [(&str, u8); 28] = [
+const HEIGHTS: [(&str, u8); 29] = [
     ("deprecated", 13),
     ("fuzzing", 13),
     ("cli", 12),
@@ -12,6 +12,7 @@ const HEIGHTS: [(&str, u8); 28] = [
     ("suite", 10),
     ("server", 9),
     ("admin", 8),
+    ("n8n", 8),
     ("drill", 7),
     ("expect", 7),
     ("mocks", 7),
@@ -26,13 +27,13 @@ const HEIGHTS: [(&str, u8); 28] = [
     ("mime", 2),
     ("store", 2),
     ("ledger", 1),
-    ("n8n", 1),
     ("client", 0),
     ("compression", 0),
     ("duration", 0),
     ("firewall", 0),
     ("input", 0),
     ("terminal", 0),
+    ("text", 0),
 ];
 
 fn height(module: &str) -> u8 {
@@ -97,7 +98,9 @@ fn imports_go_one_way() {
         if matches!(module.as_str(), "lib" | "main") || provider.as_deref() == Some("mod") {
             continue;
         }
-        for used in uses(&fs::read_to_string(&file).unwrap()) {
+        // Released items stay at their paths. That is the only exception.
+        let code = fs::read_to_string(&file).unwrap();
+        for used in uses(&code.replace("\npub use crate::deprecated::", "\n")) {
             let target = used.split("::").next().unwrap();
             // The crate's root re-exports the suite, and the macro for former names.
             if target == "renamed" {
@@ -147,4 +150,65 @@ fn one_file_gives_the_fault_modes_their_meaning() {
         Vec::<PathBuf>::new(),
         "these decide themselves what a fault does"
     );
+}
+
+/// Returns the files of product code in a folder, with their code. Tests are left out.
+fn product_code(folder: &str) -> Vec<(PathBuf, String)> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let read = |file: PathBuf| {
+        let text = fs::read_to_string(&file).unwrap();
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap().to_owned();
+        (file.strip_prefix(root).unwrap().to_owned(), code)
+    };
+    let is_test = |file: &Path| file.iter().any(|part| part == "tests" || part == "tests.rs");
+    let all = files(&root.join(folder)).into_iter().map(read);
+    all.filter(|(file, _)| !is_test(file)).collect()
+}
+
+#[test]
+fn each_folder_of_n8n_uses_only_those_before_it() {
+    let folders = ["model", "analysis", "prepare", "runtime", "drill", "fix"];
+    for (position, folder) in folders.iter().enumerate() {
+        for (file, code) in product_code(&format!("src/n8n/{folder}")) {
+            for later in &folders[position + 1..] {
+                assert!(!code.contains(&format!("crate::n8n::{later}")), "{file:?} uses {later}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_target_has_at_most_ten_methods() {
+    let code = include_str!("../../src/drill/target/mod.rs");
+    let (_, rest) = code.split_once("trait Target:").unwrap();
+    let methods = rest.split_once("\n}").unwrap().0.matches("\n    fn ").count();
+    assert!((2..=10).contains(&methods), "{methods}");
+}
+
+#[test]
+fn the_command_line_neither_searches_branches_nor_repairs() {
+    for (file, code) in product_code("src/cli") {
+        for step in ["Bundle", "Findings", "RepeatedWrite", ".cases("] {
+            assert!(!code.contains(step), "{file:?} uses {step}");
+        }
+    }
+}
+
+#[test]
+fn the_parameters_of_a_node_are_read_through_the_model() {
+    let code = product_code("src");
+    let outside = code.iter().filter(|(file, _)| !file.starts_with("src/n8n/model"));
+    let count: usize = outside.map(|(_, code)| code.matches(r#"["parameters"]"#).count()).sum();
+    assert!(count < 30, "{count}");
+}
+
+#[test]
+fn no_source_includes_a_file_of_the_tests() {
+    for file in files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")) {
+        let code = fs::read_to_string(&file).unwrap();
+        for included in code.split("include_").skip(1) {
+            let path = included.split(')').next().unwrap();
+            assert!(!path.contains("/tests/"), "{file:?} includes {path}");
+        }
+    }
 }

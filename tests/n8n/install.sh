@@ -8,13 +8,13 @@ need node nodejs
 need npm npm
 need_postgres
 
-lock=$root/tests/n8n
+lock=$root/src/n8n/runtime
 # npm reports success even if it has skipped the scripts that bring Node and SQLite.
 is_sound() { "$1/node_modules/node/bin/node" -e "require('$1/node_modules/sqlite3')"; }
 # No script of a package is run but those of two: one puts Node's program there, the other builds n8n's own database. npm 12 runs
 # them only because package.json names them in allowScripts.
 # npm's roll-back can lose a race where an earlier install was killed half-way: one retry.
-# npm 10 and early versions of 11 reject the lock file without --legacy-peer-deps; src/n8n/install.rs says why.
+# npm 10 and early versions of 11 reject the lock file without --legacy-peer-deps; src/n8n/runtime/install.rs says why.
 fill_n8n() {
     cp "$lock"/package*.json "$1/"
     local try flags=(--prefix "$1" --omit=dev --ignore-scripts --no-audit --no-fund)

@@ -66,7 +66,7 @@ pub(crate) struct ChargeTerms {
 
 impl ResourceType for Charge {
     const LINKS: &'static [(&'static str, LinkTarget)] = &[
-        ("balance_transaction", LinkTarget::One(ResourceKind::Movement)),
+        ("balance_transaction", LinkTarget::One(ResourceKind::BalanceTransaction)),
         ("customer", LinkTarget::One(ResourceKind::Customer)),
         ("payment_intent", LinkTarget::One(ResourceKind::PaymentIntent)),
         ("refunds", LinkTarget::Many(ResourceKind::Refund)),

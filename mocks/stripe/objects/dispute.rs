@@ -115,7 +115,10 @@ impl Dispute {
 
 impl ResourceType for Dispute {
     const LINKS: &'static [(&'static str, LinkTarget)] = &[
-        ("balance_transactions", LinkTarget::Many(ResourceKind::Movement)),
+        (
+            "balance_transactions",
+            LinkTarget::Many(ResourceKind::BalanceTransaction),
+        ),
         ("charge", LinkTarget::One(ResourceKind::Charge)),
         ("payment_intent", LinkTarget::One(ResourceKind::PaymentIntent)),
     ];

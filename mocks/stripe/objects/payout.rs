@@ -61,8 +61,11 @@ impl Payout {
 
 impl ResourceType for Payout {
     const LINKS: &'static [(&'static str, LinkTarget)] = &[
-        ("balance_transaction", LinkTarget::One(ResourceKind::Movement)),
-        ("failure_balance_transaction", LinkTarget::One(ResourceKind::Movement)),
+        ("balance_transaction", LinkTarget::One(ResourceKind::BalanceTransaction)),
+        (
+            "failure_balance_transaction",
+            LinkTarget::One(ResourceKind::BalanceTransaction),
+        ),
         ("original_payout", LinkTarget::One(ResourceKind::Payout)),
         ("reversed_by", LinkTarget::One(ResourceKind::Payout)),
         ("application_fee", LinkTarget::Nothing),

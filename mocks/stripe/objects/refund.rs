@@ -67,10 +67,13 @@ impl Refund {
 
 impl ResourceType for Refund {
     const LINKS: &'static [(&'static str, LinkTarget)] = &[
-        ("balance_transaction", LinkTarget::One(ResourceKind::Movement)),
+        ("balance_transaction", LinkTarget::One(ResourceKind::BalanceTransaction)),
         ("charge", LinkTarget::One(ResourceKind::Charge)),
         ("customer", LinkTarget::One(ResourceKind::Customer)),
-        ("failure_balance_transaction", LinkTarget::One(ResourceKind::Movement)),
+        (
+            "failure_balance_transaction",
+            LinkTarget::One(ResourceKind::BalanceTransaction),
+        ),
         ("payment_intent", LinkTarget::One(ResourceKind::PaymentIntent)),
         ("payment_method", LinkTarget::Nothing),
         ("source_transfer_reversal", LinkTarget::Nothing),

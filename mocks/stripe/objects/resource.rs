@@ -246,7 +246,7 @@ resources! {
     MeterEventAdjustment: Adjustment,
     MeterEventV2: MeterEventV2,
     PaymentMethod: PaymentMethod,
-    Movement: BalanceTransaction,
+    BalanceTransaction: BalanceTransaction,
     BalanceChange: BalanceChange,
     Payout: Payout,
     Plan: PricePlan,

@@ -73,7 +73,7 @@ impl TransferReversal {
 
 impl ResourceType for Transfer {
     const LINKS: &'static [(&'static str, LinkTarget)] = &[
-        ("balance_transaction", LinkTarget::One(ResourceKind::Movement)),
+        ("balance_transaction", LinkTarget::One(ResourceKind::BalanceTransaction)),
         ("destination", LinkTarget::One(ResourceKind::Account)),
         ("reversals", LinkTarget::Many(ResourceKind::TransferReversal)),
         ("source_transaction", LinkTarget::One(ResourceKind::Charge)),
@@ -127,7 +127,7 @@ impl ResourceType for Transfer {
 
 impl ResourceType for TransferReversal {
     const LINKS: &'static [(&'static str, LinkTarget)] = &[
-        ("balance_transaction", LinkTarget::One(ResourceKind::Movement)),
+        ("balance_transaction", LinkTarget::One(ResourceKind::BalanceTransaction)),
         ("transfer", LinkTarget::One(ResourceKind::Transfer)),
         ("destination_payment_refund", LinkTarget::Nothing),
         ("source_refund", LinkTarget::Nothing),

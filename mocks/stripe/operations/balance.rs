@@ -16,10 +16,10 @@ use crate::mocks::stripe::routes::{StripeRoute, Verb::Get, row};
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
     row(Get, "/v1/balance", "balance.retrieve", ResourceKind::Balance, &[], &[], retrieve),
-    row(Get, "/v1/balance_transactions", "balance_transactions.list", ResourceKind::Movement, &[], LIST, list).listing(),
-    row(Get, "/v1/balance_transactions/{id}", "balance_transactions.retrieve", ResourceKind::Movement, &[], &[], transaction),
-    row(Get, "/v1/balance/history", "balance.history", ResourceKind::Movement, &[], LIST, list).listing(),
-    row(Get, "/v1/balance/history/{id}", "balance.history_entry", ResourceKind::Movement, &[], &[], transaction),
+    row(Get, "/v1/balance_transactions", "balance_transactions.list", ResourceKind::BalanceTransaction, &[], LIST, list).listing(),
+    row(Get, "/v1/balance_transactions/{id}", "balance_transactions.retrieve", ResourceKind::BalanceTransaction, &[], &[], transaction),
+    row(Get, "/v1/balance/history", "balance.history", ResourceKind::BalanceTransaction, &[], LIST, list).listing(),
+    row(Get, "/v1/balance/history/{id}", "balance.history_entry", ResourceKind::BalanceTransaction, &[], &[], transaction),
 ];
 
 #[rustfmt::skip]
@@ -46,8 +46,8 @@ pub(crate) fn retrieve(context: &mut Context<'_, '_>) -> StripeResult<OperationR
 }
 
 fn transaction(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
-    let found = ResourceKind::Movement.find(context.tx, context.id);
-    let missing = || StripeError::no_such(ResourceKind::Movement.word(), context.id, "id");
+    let found = ResourceKind::BalanceTransaction.find(context.tx, context.id);
+    let missing = || StripeError::no_such(ResourceKind::BalanceTransaction.word(), context.id, "id");
     Ok(OperationResult::One(found.ok_or_else(missing)?))
 }
 
@@ -71,6 +71,6 @@ fn list(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
             && kind.is_none_or(|kind| m.kind() == kind)
     };
     let now = context.now();
-    let show = |m| ObjectVersion::Movement(BalanceTransaction::at(m, now).into());
-    page_by(context, ResourceKind::Movement, key_of, keep, show)
+    let show = |m| ObjectVersion::BalanceTransaction(BalanceTransaction::at(m, now).into());
+    page_by(context, ResourceKind::BalanceTransaction, key_of, keep, show)
 }

@@ -6,6 +6,7 @@ use crate::admin::AdminError;
 use crate::admin::query::AdminQuery;
 use crate::attempt::mail::header::{self, decoded};
 use crate::attempt::mail::inbox::StoredMail;
+use crate::faults::WildcardPattern;
 use crate::mocks::smtp::ParsedMail;
 
 /// The conditions on a mail. A mail must meet all of them.
@@ -109,20 +110,11 @@ impl MailFilter {
 /// Returns whether a value matches a pattern, which must be in lower case.
 fn matches(pattern: &str, value: &str) -> bool {
     let value = value.to_lowercase();
-    let Some((first, rest)) = pattern.split_once('*') else {
-        return value.contains(pattern);
-    };
-    let Some(mut value) = value.strip_prefix(first) else {
-        return false;
-    };
-    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
-    for part in middle.split('*') {
-        match value.find(part) {
-            Some(at) => value = &value[at + part.len()..],
-            None => return false,
-        }
+    if pattern.contains('*') {
+        WildcardPattern::new(pattern).matches(&value)
+    } else {
+        value.contains(pattern)
     }
-    value.ends_with(last)
 }
 
 #[cfg(test)]

@@ -57,6 +57,7 @@ pub(crate) fn summarize(entry: &Entry) -> Summary {
         endpoint: format!("{} {}", entry.arrival.provider, entry.arrival.operation),
         key: entry.key.as_deref().map(|key| secrets::clean(key).into_owned()),
         key_place: details.key_place.clone(),
+        key_header: details.key_header.clone(),
         key_mismatch: details.key_mismatch.load(Ordering::SeqCst),
         advice: details.advice.clone(),
         modelled: entry.arrival.operation != "unrecognized",

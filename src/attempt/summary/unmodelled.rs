@@ -2,6 +2,7 @@
 
 use super::fields::RecordedRequest;
 use crate::ledger::summary::Action;
+use crate::text::name_words;
 
 /// The words that make a path or a procedure an evident read.
 const READS: [&str; 9] = [
@@ -37,7 +38,7 @@ pub(super) fn action(request: &RecordedRequest, is_unknown_host: bool) -> Option
         .rsplit('/')
         .next()
         .unwrap_or_default();
-    let name = words(if procedure.is_empty() { last_segment } else { &procedure });
+    let name = name_words(if procedure.is_empty() { last_segment } else { &procedure });
     match request.method.as_str() {
         "PUT" => Some(Action::Changed),
         "DELETE" => Some(Action::Deleted),
@@ -110,21 +111,6 @@ pub(super) fn key(request: &RecordedRequest) -> Option<String> {
     let mut all = headers.chain(&request.fields);
     all.find(|(name, value)| is_key(name) && !value.is_empty())
         .map(|(_, value)| value.clone())
-}
-
-/// Splits a name at its punctuation and its capitals, into words in lower case.
-fn words(name: &str) -> Vec<String> {
-    let mut spaced = String::new();
-    let mut previous = ' ';
-    for c in name.chars() {
-        if c.is_ascii_uppercase() && previous.is_ascii_lowercase() {
-            spaced.push(' ');
-        }
-        spaced.push(c.to_ascii_lowercase());
-        previous = c;
-    }
-    let words = spaced.split(|c: char| !c.is_ascii_alphanumeric());
-    words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
 
 #[cfg(test)]

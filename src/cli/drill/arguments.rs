@@ -11,14 +11,17 @@ use super::fix_arguments::Fix;
 use crate::cli::CommandError;
 use crate::cli::target::SuiteTarget;
 use crate::config::duration;
-use crate::drill::{self, Assumption, ScenarioName, quoted};
+use crate::drill::assumption::Assumption;
+use crate::drill::options::JOBS;
+use crate::drill::scenario::{ScenarioName, scenario_list};
+use crate::drill::shell::quoted;
 use crate::firewall::AllowedPort;
 use crate::input::STDIN;
 use crate::ledger::secrets;
 
 /// The arguments of `ackdrop drill`.
 #[derive(Debug, clap::Args)]
-#[command(after_help = format!("{EXAMPLES}\n\n{}", drill::scenario_list()))]
+#[command(after_help = format!("{EXAMPLES}\n\n{}", scenario_list()))]
 pub struct Drill {
     /// The URL that starts your workflow, such as an n8n webhook; or n8n workflow files and folders, `-` for standard input
     #[arg(value_name = "URL|FILE", conflicts_with = "command")]
@@ -71,7 +74,7 @@ pub struct Drill {
     #[arg(long, value_name = "VERDICT", value_parser = ["lost"])]
     pub(super) fail_on: Option<String>,
     /// The most scenarios at one time, where their calls can be told apart
-    #[arg(long, value_name = "COUNT", default_value_t = drill::JOBS, value_parser = RangedU64ValueParser::<usize>::from(1..=256))]
+    #[arg(long, value_name = "COUNT", default_value_t = JOBS, value_parser = RangedU64ValueParser::<usize>::from(1..=256))]
     pub(super) jobs: usize,
     /// How long a call is held for its client to time out
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration)]
@@ -136,7 +139,7 @@ Exit codes: 0 safe, or lost work; 1 a duplicate, or lost work with --fail-on los
 
 /// What is drilled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Target<'d> {
+pub(super) enum Drilled<'d> {
     Url(&'d str),
     File(&'d str),
     Command,
@@ -144,7 +147,7 @@ pub(super) enum Target<'d> {
 }
 
 impl Drill {
-    pub(super) fn drilled(&self) -> Result<Target<'_>, CommandError> {
+    pub(super) fn drilled(&self) -> Result<Drilled<'_>, CommandError> {
         let wrong = |text: String| Err(CommandError::Usage(text));
         let readers = [
             self.workflow.as_deref(),
@@ -166,14 +169,14 @@ impl Drill {
                 secrets::clean(second),
                 secrets::clean(first)
             )),
-            (Some(url), _) if url.contains("://") => Ok(Target::Url(url)),
+            (Some(url), _) if url.contains("://") => Ok(Drilled::Url(url)),
             (Some(name), _) if !Path::new(name).exists() && begins_with_host(name) => wrong(format!(
                 "`{}` is no file; for a URL, put http:// in front",
                 secrets::clean(name)
             )),
-            (Some(name), _) => Ok(Target::File(name)),
-            (None, _) if self.demo => Ok(Target::Demo),
-            (None, _) if !self.command.is_empty() => Ok(Target::Command),
+            (Some(name), _) => Ok(Drilled::File(name)),
+            (None, _) if self.demo => Ok(Drilled::Demo),
+            (None, _) if !self.command.is_empty() => Ok(Drilled::Command),
             (None, _) => {
                 wrong("there is no workflow: give the URL that starts it, a command behind --, or --demo".to_owned())
             }
@@ -197,7 +200,7 @@ impl Drill {
     }
 
     /// Returns the sweeper's file, if it is an n8n workflow beside others.
-    pub(super) fn sweep_file(&self, target: Target<'_>) -> Option<&str> {
+    pub(super) fn sweep_file(&self, drilled: Drilled<'_>) -> Option<&str> {
         let is_workflow = |name: &&str| {
             let path = Path::new(name);
             path.extension().is_some_and(|end| end.eq_ignore_ascii_case("json"))
@@ -205,28 +208,28 @@ impl Drill {
         };
         self.sweep
             .as_deref()
-            .filter(|_| matches!(target, Target::File(_)))
+            .filter(|_| matches!(drilled, Drilled::File(_)))
             .filter(is_workflow)
     }
 
     /// Returns whether the drill starts a process of the user's.
-    pub(super) fn starts_processes(&self, target: Target<'_>) -> bool {
-        matches!(target, Target::File(_)) || self.starts_commands(target)
+    pub(super) fn starts_processes(&self, drilled: Drilled<'_>) -> bool {
+        matches!(drilled, Drilled::File(_)) || self.starts_commands(drilled)
     }
 
     /// Returns whether it starts any besides n8n.
-    pub(super) fn starts_commands(&self, target: Target<'_>) -> bool {
-        let has_sweeper = self.sweep.is_some() && self.sweep_request().is_none() && self.sweep_file(target).is_none();
-        target == Target::Command || has_sweeper || self.worker_start.is_some()
+    pub(super) fn starts_commands(&self, drilled: Drilled<'_>) -> bool {
+        let has_sweeper = self.sweep.is_some() && self.sweep_request().is_none() && self.sweep_file(drilled).is_none();
+        drilled == Drilled::Command || has_sweeper || self.worker_start.is_some()
     }
 
     /// Returns the flags that were given and have no effect, each with the reason.
-    pub(super) fn ignored(&self, target: Target<'_>) -> Vec<String> {
-        let is_file = matches!(target, Target::File(_));
+    pub(super) fn ignored(&self, drilled: Drilled<'_>) -> Vec<String> {
+        let is_file = matches!(drilled, Drilled::File(_));
         let is_serial = is_file || self.sweep.is_some();
         let mut all = vec![
             (
-                self.request != Method::POST && !matches!(target, Target::Url(_) | Target::Demo),
+                self.request != Method::POST && !matches!(drilled, Drilled::Url(_) | Drilled::Demo),
                 "-X",
                 "it is for a URL",
             ),
@@ -234,7 +237,7 @@ impl Drill {
                 self.sweep_data.is_some()
                     && self.sweep.is_some()
                     && self.sweep_request().is_none()
-                    && self.sweep_file(target).is_none(),
+                    && self.sweep_file(drilled).is_none(),
                 "--sweep-data",
                 "the sweeper is a command",
             ),
@@ -244,12 +247,12 @@ impl Drill {
                 "there is no --sweep",
             ),
             (
-                is_serial && ![1, drill::JOBS].contains(&self.jobs),
+                is_serial && ![1, JOBS].contains(&self.jobs),
                 "--jobs",
                 "with a workflow file or a sweeper, scenarios run one by one",
             ),
             (
-                !self.allow_port.is_empty() && !self.starts_processes(target),
+                !self.allow_port.is_empty() && !self.starts_processes(drilled),
                 "--allow-port",
                 "this drill starts no process",
             ),

@@ -5,14 +5,17 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::arguments::{Drill, Target};
+use super::arguments::{Drill, Drilled};
 use super::server::UsedServer;
-use super::triggers::body;
+use super::targets::body;
 use crate::cli::{CommandError, Console};
-use crate::drill::{Subject, header_argument, quoted, quoted_without_secrets};
+use crate::drill::set::Subject;
+use crate::drill::shell::{header_argument, quoted, quoted_without_secrets};
 use crate::input;
 use crate::ledger::secrets;
-use crate::n8n::{self, GivenWorkflow, N8nError, Shard, Unreadable};
+use crate::n8n::N8nError;
+use crate::n8n::drill::SharedArguments;
+use crate::n8n::model::{GivenWorkflow, Shard, Unreadable, choose_workflow, parse_event};
 
 /// The arguments for workflow files.
 #[derive(Debug, clap::Args)]
@@ -64,18 +67,17 @@ pub(super) struct Inputs {
     /// The files of a folder that are no workflows.
     pub(super) others: Vec<(Subject, String)>,
     pub(super) sweep_event: Option<Value>,
-    /// The arguments that each command to repeat a scenario has.
-    pub(super) arguments: Vec<String>,
+    pub(super) arguments: SharedArguments,
 }
 
 impl Drill {
     /// Reads and checks all files. One that is broken is an error only if it is the only one.
     pub(super) fn inputs(&self, server: &UsedServer, console: &mut Console<'_>) -> Result<Inputs, CommandError> {
         let (mut given, others) = self.read_workflows(console)?;
-        let sweeper = self.sweep_file(Target::File(""));
+        let sweeper = self.sweep_file(Drilled::File(""));
         let candidates: Vec<usize> = (0..given.len()).filter(|at| !given[*at].is_sweeper).collect();
         let selected = match (&self.file.chosen, self.file.shard) {
-            (Some(chosen), _) => vec![n8n::choose(&given, chosen).map_err(CommandError::Usage)?],
+            (Some(chosen), _) => vec![choose_workflow(&given, chosen).map_err(CommandError::Usage)?],
             (None, Some(shard)) => shard
                 .select(&given)
                 .into_iter()
@@ -84,11 +86,11 @@ impl Drill {
             (None, None) => candidates.clone(),
         };
         let is_needed = |at: &usize| given[*at].is_sweeper || (selected == [*at] && self.file.shard.is_none());
-        if let Some((at, defect)) = (0..given.len())
+        if let Some(defect) = (0..given.len())
             .filter(is_needed)
-            .find_map(|at| Some((at, given[at].defect.as_ref()?)))
+            .find_map(|at| given[at].defect.clone())
         {
-            return Err(CommandError::Usage(located(given[at].shown(), defect)));
+            return Err(CommandError::Usage(defect));
         }
         if candidates.is_empty() {
             let names: Vec<_> = self
@@ -116,43 +118,59 @@ impl Drill {
             String::new()
         };
         let credentials = self.credentials(console)?;
-        let parsed = |json: &str| {
-            (!json.is_empty())
-                .then(|| n8n::parse_event(json))
-                .transpose()
-                .map_err(usage)
-        };
+        let parsed_event = optional_event(&event)?;
         for GivenWorkflow { source, .. } in &mut given {
-            (source.mends, source.timeout, source.has_own_suite) =
-                (!self.file.no_mending, self.timeout, server.own.is_some());
+            source.mends = !self.file.no_mending;
+            source.timeout = self.timeout;
+            source.has_own_suite = server.own.is_some();
             source.own_objects = server.seeded.clone();
             source.model_tools.clone_from(&self.model_tool);
-            (source.event, source.headers, source.credentials) =
-                (parsed(&event)?, headers.clone(), credentials.clone());
+            source.event.clone_from(&parsed_event);
+            source.headers.clone_from(&headers);
+            source.credentials.clone_from(&credentials);
         }
-        let events = [("-d", &event), ("--sweep-data", &sweep_event)]
-            .into_iter()
-            .filter(|(_, json)| !json.is_empty());
-        let valued = [
-            ("--sweep", sweeper),
-            ("--credentials", self.file.credentials.as_deref()),
-            ("--n8n", self.file.n8n.as_deref()),
-        ];
-        let arguments = (events.map(|(flag, json)| format!("{flag} {}", quoted_without_secrets(json))))
-            .chain(headers.iter().map(|(name, value)| header_argument(name, value)))
-            .chain(
-                valued
-                    .into_iter()
-                    .filter_map(|(flag, value)| Some(format!("{flag} {}", quoted(value?)))),
-            )
-            .chain(self.file.no_mending.then(|| "--no-mending".to_owned()));
         Ok(Inputs {
             given,
             selected,
             others,
-            sweep_event: parsed(&sweep_event)?,
-            arguments: arguments.collect(),
+            sweep_event: optional_event(&sweep_event)?,
+            arguments: self.shared_arguments(&event, &sweep_event, &headers),
         })
+    }
+
+    fn shared_arguments(&self, event: &str, sweep_event: &str, headers: &[(String, String)]) -> SharedArguments {
+        let mut shared = SharedArguments::default();
+        let mut add = |argument: String, is_for_fix: bool| {
+            if is_for_fix {
+                shared.fix.push(argument.clone());
+            }
+            shared.drill.push(argument);
+        };
+        for (flag, json, is_for_fix) in [("-d", event, true), ("--sweep-data", sweep_event, false)] {
+            if !json.is_empty() {
+                add(format!("{flag} {}", quoted_without_secrets(json)), is_for_fix);
+            }
+        }
+        for (name, value) in headers {
+            add(header_argument(name, value), true);
+        }
+        for (flag, value, is_for_fix) in [
+            ("--sweep", self.sweep_file(Drilled::File("")), false),
+            ("--credentials", self.file.credentials.as_deref(), true),
+            ("--n8n", self.file.n8n.as_deref(), true),
+        ] {
+            if let Some(value) = value {
+                add(format!("{flag} {}", quoted(value)), is_for_fix);
+            }
+        }
+        if self.file.no_mending {
+            add("--no-mending".to_owned(), false);
+        }
+        shared.fix_prefix = self.server_flags();
+        for assumption in &self.assume {
+            shared.fix_prefix += &format!("--assume {} ", quoted(&assumption.to_string()));
+        }
+        shared
     }
 
     #[expect(clippy::type_complexity, reason = "two lists")]
@@ -160,7 +178,7 @@ impl Drill {
         &self,
         console: &mut Console<'_>,
     ) -> Result<(Vec<GivenWorkflow>, Vec<(Subject, String)>), CommandError> {
-        let sweeper = self.sweep_file(Target::File(""));
+        let sweeper = self.sweep_file(Drilled::File(""));
         let mut files: Vec<(String, bool)> = sweeper.iter().map(|name| ((*name).to_owned(), true)).collect();
         for name in self.workflow.iter().chain(&self.more) {
             match Path::new(name).is_dir() {
@@ -173,25 +191,20 @@ impl Drill {
         let (mut given, mut others) = (Vec::new(), Vec::new());
         for (file, is_named) in &files {
             let shown = input::name(Path::new(file));
-            let text = console
-                .read(file)
-                .map_err(|error| Unreadable::Broken(error.to_string()));
-            match text.and_then(|text| GivenWorkflow::read(file, &shown, &text)) {
-                Ok(all) => given.extend(all),
-                Err(Unreadable::Other(why))
-                    if !is_named || (files.len() > 1 && Some(file) == self.file.credentials.as_ref()) =>
-                {
-                    others.push((
-                        Subject {
-                            file: shown,
-                            ..Subject::default()
-                        },
-                        why,
-                    ));
+            let may_be_other = !is_named || (files.len() > 1 && Some(file) == self.file.credentials.as_ref());
+            match console.read(file).map(|text| GivenWorkflow::read(file, &shown, &text)) {
+                Ok(Ok(all)) => given.extend(all),
+                Ok(Err(Unreadable::Other(why))) if may_be_other => others.push((
+                    Subject {
+                        file: shown,
+                        ..Subject::default()
+                    },
+                    why,
+                )),
+                Ok(Err(Unreadable::Other(why) | Unreadable::Broken(why))) => {
+                    given.push(GivenWorkflow::broken(file, &shown, format!("{shown}: {why}")));
                 }
-                Err(Unreadable::Other(why) | Unreadable::Broken(why)) => {
-                    given.push(GivenWorkflow::broken(file, &shown, why))
-                }
+                Err(error) => given.push(GivenWorkflow::broken(file, &shown, error.to_string())),
             }
         }
         given
@@ -209,13 +222,11 @@ impl Drill {
     }
 }
 
-/// Puts the name of a file before a reason that does not have it.
-pub(super) fn located(file: &str, why: &str) -> String {
-    if why.starts_with("cannot read ") {
-        why.to_owned()
-    } else {
-        format!("{file}: {why}")
+fn optional_event(json: &str) -> Result<Option<Value>, CommandError> {
+    if json.is_empty() {
+        return Ok(None);
     }
+    parse_event(json).map(Some).map_err(usage)
 }
 
 /// Returns the JSON files in a folder and below it, by name. Hidden folders, `node_modules` and links to folders are left out.

@@ -8,9 +8,10 @@ use clap::{Args as _, FromArgMatches as _};
 use super::arguments::Drill;
 use super::output::check_folder;
 use crate::cli::CommandError;
-use crate::drill::{Assumption, ScenarioName};
+use crate::drill::assumption::Assumption;
+use crate::drill::scenario::ScenarioName;
 use crate::input::{self, STDIN};
-use crate::n8n::GivenId;
+use crate::n8n::fix::GivenId;
 
 /// The arguments of `ackdrop fix`.
 #[derive(Debug, clap::Args)]

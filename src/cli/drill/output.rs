@@ -7,10 +7,13 @@ use std::path::Path;
 
 use clap::{Args as _, FromArgMatches as _};
 
-use super::arguments::{Drill, Target};
+use super::arguments::{Drill, Drilled};
 use crate::cli::assert::junit::{self, Case};
 use crate::cli::{CommandError, CommandOutcome, Console};
-use crate::drill::{DrillOutcome, DrillSet, Subject, Verdict, report};
+use crate::drill::outcome::DrillOutcome;
+use crate::drill::report;
+use crate::drill::set::{DrillSet, Subject};
+use crate::drill::verdict::Verdict;
 use crate::input;
 use crate::ledger::secrets;
 use crate::terminal::printable_lines;
@@ -134,7 +137,7 @@ impl Drill {
     }
 
     fn print(&self, set: &DrillSet, has_error: bool, console: &mut Console<'_>) -> io::Result<()> {
-        let is_of_files = matches!(self.drilled(), Ok(Target::File(_)));
+        let is_of_files = matches!(self.drilled(), Ok(Drilled::File(_)));
         match set.drills() {
             [(_, only)] if self.target.json && !is_of_files => writeln!(console.out, "{}", report::json(only))?,
             _ if self.target.json => writeln!(console.out, "{}", report::set::json(set))?,

@@ -2,28 +2,71 @@
 
 use std::io::{self, IsTerminal as _, Write};
 
-use crate::drill::{DrillOutcome, DrillStep, Verdict, counted, report};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio_util::sync::CancellationToken;
+
+use crate::cli::serve::Signals;
+use crate::cli::{CommandError, Console};
+use crate::drill::outcome::DrillOutcome;
+use crate::drill::report;
+use crate::drill::runner::DrillStep;
+use crate::drill::verdict::Verdict;
+use crate::drill::wording::counted;
+use crate::terminal::printable;
 
 /// The width of the bar, in columns.
 const BAR: usize = 30;
 
-#[derive(Debug)]
-pub(super) struct ProgressDisplay {
+/// Shows the steps of the drills, and stops them at a signal.
+pub(super) struct Progress {
+    pub(super) steps: UnboundedSender<DrillStep>,
+    pub(super) stop: CancellationToken,
+    received: UnboundedReceiver<DrillStep>,
+    signals: Signals,
     is_terminal: bool,
     outcome: DrillOutcome,
 }
 
-impl ProgressDisplay {
-    pub(super) fn new() -> Self {
-        Self {
+impl Progress {
+    pub(super) fn new() -> Result<Self, CommandError> {
+        let (steps, received) = unbounded_channel();
+        Ok(Self {
+            steps,
+            stop: CancellationToken::new(),
+            received,
+            signals: Signals::new()?,
             is_terminal: io::stderr().is_terminal(),
             outcome: DrillOutcome::default(),
+        })
+    }
+
+    /// Does some work that a signal may end at any point.
+    pub(super) async fn unless_stopped<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
+        tokio::select! {
+            done = work => Some(done),
+            () = self.signals.next() => None,
         }
     }
 
-    pub(super) fn show(&mut self, step: DrillStep, err: &mut dyn Write) -> io::Result<()> {
+    /// Runs drills to their end, and shows their steps if standard error is open. A signal cancels `stop`.
+    pub(super) async fn follow<T>(&mut self, drills: impl Future<Output = T>, console: &mut Console<'_>) -> T {
+        let mut drills = std::pin::pin!(drills);
+        let result = loop {
+            tokio::select! {
+                biased;
+                Some(step) = self.received.recv() => drop(self.show(step, console.err)),
+                result = &mut drills => break result,
+                () = self.signals.next(), if !self.stop.is_cancelled() => self.stop.cancel(),
+            }
+        };
+        drop(self.clear(console.err));
+        result
+    }
+
+    fn show(&mut self, step: DrillStep, err: &mut dyn Write) -> io::Result<()> {
         self.clear(err)?;
         let last = match step {
+            DrillStep::Note(line) => return writeln!(err, "{}", printable(&line)),
             DrillStep::Baseline => return writeln!(err, "Running it without faults, to see what it does…"),
             DrillStep::BaselineGrew => {
                 return writeln!(
@@ -76,7 +119,7 @@ impl ProgressDisplay {
     }
 
     /// Removes the bar.
-    pub(super) fn clear(&self, err: &mut dyn Write) -> io::Result<()> {
+    fn clear(&self, err: &mut dyn Write) -> io::Result<()> {
         if self.is_terminal {
             write!(err, "\r\u{1b}[K")
         } else {

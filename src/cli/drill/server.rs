@@ -7,7 +7,7 @@ use std::time::Duration;
 use http::Method;
 use serde_json::Value;
 
-use super::arguments::{Drill, Target};
+use super::arguments::{Drill, Drilled};
 use crate::Suite;
 use crate::cli::env::{self, Environment};
 use crate::cli::{CommandError, Console};
@@ -36,7 +36,7 @@ impl UsedServer {
     /// Finds the server: the one that the user names, else the one on the usual port, else one of its own.
     pub(super) async fn find(
         drill: &Drill,
-        target: Target<'_>,
+        drilled: Drilled<'_>,
         console: &mut Console<'_>,
     ) -> Result<Self, CommandError> {
         let client = drill.target.client(console.env)?;
@@ -48,11 +48,11 @@ impl UsedServer {
                 .is_ok()
         };
         let is_set_up = drill.seed.is_some() || !drill.provider.is_empty();
-        let is_used = match target {
-            Target::Demo => false,
-            Target::File(_) => is_named,
-            Target::Command if is_set_up => is_named,
-            Target::Url(_) | Target::Command => is_named || is_there().await,
+        let is_used = match drilled {
+            Drilled::Demo => false,
+            Drilled::File(_) => is_named,
+            Drilled::Command if is_set_up => is_named,
+            Drilled::Url(_) | Drilled::Command => is_named || is_there().await,
         };
         if is_used && is_set_up {
             let url = secrets::clean(&client.url);
@@ -69,10 +69,10 @@ impl UsedServer {
             });
         }
         // A workflow that runs already can only know the usual ports. All others learn the ports from variables.
-        let builder = match target {
-            Target::Url(_) => Config::default().builder(),
+        let builder = match drilled {
+            Drilled::Url(_) => Config::default().builder(),
             // The drill's n8n needs no pause before a TLS handshake, but a program of the user's may.
-            Target::File(_) if !drill.starts_commands(target) => Suite::builder().tunnel_delay(Duration::ZERO),
+            Drilled::File(_) if !drill.starts_commands(drilled) => Suite::builder().tunnel_delay(Duration::ZERO),
             _ => Suite::builder(),
         };
         let mut builder = drill
@@ -89,7 +89,7 @@ impl UsedServer {
             builder = builder.seed(name, seed.objects);
         }
         // Unknown hosts are mocked too, so that a workflow reaches its end.
-        let suite = builder.stand_in(target != Target::Demo).start().await;
+        let suite = builder.stand_in(drilled != Drilled::Demo).start().await;
         let suite = suite.map_err(|error| CommandError::Usage(format!("cannot start a server: {error}")))?;
         let http = suite.addresses().http();
         let http = http.ok_or_else(|| CommandError::Usage("the server has no HTTP listener".to_owned()))?;
@@ -108,10 +108,10 @@ impl UsedServer {
     pub(super) async fn process_setup(
         &self,
         drill: &Drill,
-        target: Target<'_>,
+        drilled: Drilled<'_>,
         console: &mut Console<'_>,
     ) -> Result<ProcessSetup, CommandError> {
-        if !drill.starts_processes(target) {
+        if !drill.starts_processes(drilled) {
             return Ok(ProcessSetup::default());
         }
         let Environment { variables, ports } = Environment::of(&self.client, console).await?;

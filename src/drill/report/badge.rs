@@ -3,10 +3,10 @@
 use unicode_width::UnicodeWidthStr as _;
 
 use super::escaped;
-use super::summary::{n8n, sentence, too_often};
-use crate::drill::names::{and, shortened};
+use super::summary::{runtime, sentence, too_often};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::verdict::Verdict;
+use crate::drill::wording::{and, shortened};
 
 /// The height of a badge, and about how wide one character is in it.
 const HEIGHT: u32 = 20;
@@ -20,7 +20,7 @@ const GREEN: &str = "#2e7d32";
 
 /// Draws what was found, in a few words.
 pub(crate) fn badge(outcome: &DrillOutcome) -> String {
-    let is_changed = n8n(outcome).is_some_and(|(_, changes)| changes.iter().any(|(_, may_be_guard)| *may_be_guard));
+    let is_changed = runtime(outcome).is_some_and(|(_, changes)| changes.iter().any(|change| change.may_be_guard));
     let (text, color) = match outcome.verdict() {
         Verdict::Duplicate => (shortened(&and(&too_often(outcome)), MAX_TEXT), RED),
         Verdict::Inconclusive => ("inconclusive".to_owned(), GREY),
@@ -32,7 +32,11 @@ pub(crate) fn badge(outcome: &DrillOutcome) -> String {
         _ if is_changed => ("nothing twice, in a changed workflow".to_owned(), GREY),
         Verdict::Review | Verdict::Safe => ("nothing happens twice".to_owned(), GREEN),
     };
-    let version = outcome.n8n.as_ref().map(|n8n| format!(" n8n {}.", n8n.version));
+    let version = outcome
+        .target
+        .runtime
+        .as_ref()
+        .map(|runtime| format!(" {} {}.", runtime.name, runtime.version));
     let title = format!("{}{} {}", sentence(outcome), version.unwrap_or_default(), outcome.date);
     let width = |text: &str| {
         #[expect(

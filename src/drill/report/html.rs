@@ -3,15 +3,13 @@
 use std::fmt::Write as _;
 
 use super::escaped;
-use super::summary::{n8n, note, remarks, sentence, too_often};
+use super::summary::{note, remarks, runtime, sentence, too_often};
 use super::table::table;
 use super::timeline::write_timeline;
-use crate::drill::advice::capitalized;
-use crate::drill::findings::{Finding, findings};
+use crate::drill::findings::{Finding, capitalized, findings};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::ScenarioName;
-use crate::drill::scenario_result::ScenarioResult;
-use crate::drill::verdict::Verdict;
+use crate::drill::verdict::{ScenarioResult, Verdict};
 
 /// The size in bytes from which only the scenarios that the table or a finding names get their timeline.
 const TIMELINE_BUDGET: usize = 600 << 10;
@@ -22,7 +20,7 @@ pub(crate) fn html(outcome: &DrillOutcome) -> String {
 }
 
 /// Returns a page with these `main` elements.
-pub(super) fn document(title: &str, date: &str, content: &str) -> String {
+pub(crate) fn document(title: &str, date: &str, content: &str) -> String {
     let (title, style, version) = (escaped(title), include_str!("report.css"), env!("CARGO_PKG_VERSION"));
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>{title}</title>\n<style>\n{style}</style>\n<header><b>ackdrop</b><span>{date}</span></header>\n{content}<footer>Made by ackdrop {version}, which mocks the services and counts what really reaches them.</footer>\n</html>\n"
@@ -50,14 +48,14 @@ pub(super) fn main(outcome: &DrillOutcome) -> String {
     for (label, text) in remarks(outcome) {
         let _ = writeln!(page, "<p class=\"remark\"><b>{label}:</b> {}</p>", escaped(&text));
     }
-    if let Some((sentence, changes)) = n8n(outcome) {
+    if let Some((sentence, changes)) = runtime(outcome) {
         let _ = writeln!(page, "<p class=\"remark\">{}</p>", escaped(&sentence));
-        for (change, may_be_guard) in changes {
-            let element = if may_be_guard { "em" } else { "span" };
+        for change in changes {
+            let element = if change.may_be_guard { "em" } else { "span" };
             let _ = writeln!(
                 page,
                 "<p class=\"remark\"><{element}>{}</{element}></p>",
-                escaped(&change)
+                escaped(&change.text)
             );
         }
     }

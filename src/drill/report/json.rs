@@ -4,14 +4,10 @@ use serde_json::{Value, json};
 
 use super::summary::{assumptions, extras, note, omissions, remarks, sentence, too_often, warnings};
 use super::table::{TableCell, table};
-use crate::drill::cause::evidence;
-use crate::drill::doubt::Doubt;
-use crate::drill::findings::{Finding, findings};
-use crate::drill::names::CallName;
-use crate::drill::outcome::DrillOutcome;
+use crate::drill::findings::{Finding, evidence, findings};
+use crate::drill::outcome::{CallName, DrillOutcome};
 use crate::drill::scenario::ScenarioName;
-use crate::drill::scenario_result::ScenarioResult;
-use crate::drill::verdict::Verdict;
+use crate::drill::verdict::{Doubt, ScenarioResult, Verdict};
 
 /// Renders a report as JSON. `counts` says how often each call took effect in a scenario, in their order.
 pub(crate) fn json(outcome: &DrillOutcome) -> Value {
@@ -61,16 +57,14 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
     if let Some(Doubt::Error(text)) = &outcome.doubt {
         shown["error"] = text.as_str().into();
     }
-    if let Some(n8n) = &outcome.n8n {
-        let changes = n8n.changes.iter();
-        let changes = changes.map(
-            |change| json!({"node": change.node, "text": change.to_string(), "may_be_guard": change.may_be_guard()}),
-        );
+    if let Some(runtime) = &outcome.target.runtime {
+        let changes = runtime.changes.iter();
+        let changes = changes.map(|one| json!({"node": one.node, "text": one.text, "may_be_guard": one.may_be_guard}));
         let warnings = warnings(outcome).into_iter();
         shown["warnings"] = warnings
             .map(|(text, found)| json!({"text": text, "scenarios": names(&found)}))
             .collect();
-        shown["n8n"] = json!({"version": n8n.version, "changes": changes.collect::<Vec<_>>()});
+        shown[runtime.name] = json!({"version": runtime.version, "changes": changes.collect::<Vec<_>>()});
     }
     shown
 }

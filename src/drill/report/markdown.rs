@@ -3,11 +3,10 @@
 use std::fmt::Write as _;
 
 use super::set::{line, summary};
-use super::summary::{n8n, remarks};
+use super::summary::{remarks, runtime};
 use super::table::{TableCell, table};
 use super::text::mark;
-use crate::drill::advice::Advice;
-use crate::drill::findings::findings;
+use crate::drill::findings::{Advice, findings};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::set::DrillSet;
 use crate::terminal::{printable, printable_lines};
@@ -80,10 +79,10 @@ fn details(outcome: &DrillOutcome) -> String {
     for (label, text) in remarks(outcome) {
         let _ = writeln!(out, "- **{label}:** {}", plain(&text));
     }
-    if let Some((sentence, changes)) = n8n(outcome) {
+    if let Some((sentence, changes)) = runtime(outcome) {
         let _ = writeln!(out, "- {}", plain(&sentence));
-        for (change, _) in changes {
-            let _ = writeln!(out, "  - {}", plain(&change));
+        for change in changes {
+            let _ = writeln!(out, "  - {}", plain(&change.text));
         }
     }
     out

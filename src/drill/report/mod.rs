@@ -2,14 +2,13 @@
 
 mod badge;
 mod cases;
-mod html;
+pub(crate) mod html;
 mod json;
 mod markdown;
-mod repair;
 pub(crate) mod set;
-pub(super) mod summary;
+pub(crate) mod summary;
 mod table;
-mod text;
+pub(crate) mod text;
 mod timeline;
 
 pub(crate) use self::badge::badge;
@@ -17,12 +16,11 @@ pub(crate) use self::cases::test_cases;
 pub(crate) use self::html::html;
 pub(crate) use self::json::json;
 pub(crate) use self::markdown::markdown;
-pub(crate) use self::repair::{RepairReport, RepairResult};
 pub(crate) use self::summary::note;
 pub(crate) use self::text::text;
 
 /// Escapes a text for HTML and SVG.
-fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     let text = crate::terminal::printable(text);
     text.replace('&', "&amp;")
         .replace('<', "&lt;")

@@ -8,13 +8,13 @@ use super::escaped;
 use super::html::{document, main};
 use super::summary::sentence;
 use super::text::{headline, mark, wrapped};
-use crate::drill::names::and;
 use crate::drill::outcome::{DrillOutcome, today};
 use crate::drill::set::{DrillSet, Subject};
 use crate::drill::verdict::Verdict;
+use crate::drill::wording::and;
 
 /// Returns the sentence that says it all.
-pub(super) fn summary(set: &DrillSet) -> String {
+pub(crate) fn summary(set: &DrillSet) -> String {
     let count = |verdict: Verdict| {
         set.drills()
             .iter()
@@ -40,7 +40,7 @@ pub(super) fn summary(set: &DrillSet) -> String {
 }
 
 /// Returns the sentence of one drill in a list, which names the cause if it could not run.
-pub(super) fn line(subject: &Subject, outcome: &DrillOutcome) -> String {
+pub(crate) fn line(subject: &Subject, outcome: &DrillOutcome) -> String {
     match outcome.error().and_then(|error| error.lines().next()) {
         Some(error) => format!(
             "Could not run: {}",
@@ -147,7 +147,7 @@ pub(crate) fn html(set: &DrillSet) -> String {
 }
 
 /// Returns the report of one drill as a part of a page.
-pub(super) fn section(id: &str, title: &str, outcome: &DrillOutcome) -> String {
+pub(crate) fn section(id: &str, title: &str, outcome: &DrillOutcome) -> String {
     // Users' text has no quotation marks left, so these are the report's own links.
     let own = main(outcome)
         .replace(" href=\"#", &format!(" href=\"#{id}-"))

@@ -1,24 +1,19 @@
 //! The sentences that all forms of the report share.
 
-use crate::drill::doubt::Doubt;
-use crate::drill::injector::OTHER_KEY_TRIES;
-use crate::drill::names::{CallName, and, counted, distinct, times};
-use crate::drill::network;
+use crate::drill::observed::RunFailure;
 use crate::drill::options::duration_text;
-use crate::drill::outcome::DrillOutcome;
-use crate::drill::repeats::repeated_writes;
-use crate::drill::run::Trouble;
+use crate::drill::outcome::{CallName, DrillOutcome, network};
+use crate::drill::runner::OTHER_KEY_TRIES;
 use crate::drill::scenario::{Redelivery, ScenarioName};
-use crate::drill::scenario_result::ScenarioResult;
-use crate::drill::scenario_result::Untried;
-use crate::drill::unmodelled::OpenCalls;
-use crate::drill::verdict::{Loss, Verdict};
+use crate::drill::target::{NodeChange, Runtime};
+use crate::drill::verdict::{Doubt, Loss, OpenCalls, ScenarioResult, Untried, Verdict};
+use crate::drill::wording::{and, counted, distinct, in_quotes, times};
 use crate::ledger::Outcome;
 use crate::ledger::summary::Category;
 use crate::terminal::printable;
 
 /// Returns what can happen too often to one event, the worst first: `charged twice`, `emailed three times`.
-pub(in crate::drill) fn too_often(outcome: &DrillOutcome) -> Vec<String> {
+pub(crate) fn too_often(outcome: &DrillOutcome) -> Vec<String> {
     let all = outcome.results.iter().flat_map(|result| {
         let duplicates = result.judgement.duplicates.iter();
         duplicates.map(move |one| {
@@ -46,7 +41,7 @@ pub(in crate::drill) fn too_often(outcome: &DrillOutcome) -> Vec<String> {
 }
 
 /// Returns the sentence that says it all.
-pub(in crate::drill) fn sentence(outcome: &DrillOutcome) -> String {
+pub(crate) fn sentence(outcome: &DrillOutcome) -> String {
     let event = &outcome.event;
     match outcome.verdict() {
         Verdict::Duplicate => format!("One {event} can be {}.", and(&too_often(outcome))),
@@ -77,7 +72,7 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
     let words = match (&judgement.doubt, judgement.loss) {
         _ if !duplicates.is_empty() => return and(&duplicates),
         (Some(Doubt::NotFired), _) => "the fault never fired",
-        (Some(Doubt::NotBack), _) => "the job did not come back",
+        (Some(Doubt::JobNotRetried), _) => "the job did not come back",
         (Some(Doubt::Disturbed(_)), _) => "disturbed",
         (Some(Doubt::Varies(_)), _) => "results vary",
         (Some(Doubt::Error(_)), _) => "could not run",
@@ -89,8 +84,8 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
         (Some(Doubt::Replaced(_)), _) => "depends on a replaced node",
         (Some(Doubt::Stopped), _) => "stopped",
         (Some(Doubt::Recalculated(_)), _) => "ends with another value",
-        (Some(Doubt::Trouble(Trouble::Timeout(_))), _) => "did not end",
-        (Some(Doubt::Trouble(Trouble::Worker(_))), _) => "the worker did not come back",
+        (Some(Doubt::RunFailed(RunFailure::Timeout(_))), _) => "did not end",
+        (Some(Doubt::RunFailed(RunFailure::Worker(_))), _) => "the worker did not come back",
         (Some(_), _) => "depends on the service",
         (None, Some(Loss::Silent)) => "lost unnoticed",
         (None, Some(Loss::KeyMismatch(_))) => "every retry is rejected",
@@ -127,7 +122,7 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
     );
     let others = "Others used this ackdrop at the same time. Their calls were left out.";
     let has_run = !outcome.names.is_empty();
-    let has_repair = outcome.verdict() == Verdict::Duplicate && !repeated_writes(outcome).is_empty();
+    let has_repair = outcome.verdict() == Verdict::Duplicate;
     let when = |is_true: bool, text: &str| if is_true { text.to_owned() } else { String::new() };
     let all = [
         ("Repair", when(has_repair, &outcome.fix_command)),
@@ -148,7 +143,7 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
         ("Network", outcome.direct.note.clone()),
     ];
     let warnings = warnings(outcome).into_iter().map(|(text, _)| ("Warning", text));
-    let copy = outcome.insight.iter().flat_map(|insight| insight.remarks());
+    let copy = outcome.target_summary.remarks.iter().cloned();
     let all = warnings
         .chain(idle_sweeper(outcome).map(|text| ("Sweeper", text)))
         .chain(all)
@@ -158,7 +153,8 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
 
 /// Returns what would repeat through a person or a trigger that misfires, each with the scenarios that show it.
 pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>)> {
-    let starter = outcome.insight.as_ref().map_or("", |insight| insight.starter());
+    let starter = outcome.target.starter;
+    let runtime = outcome.target.runtime.as_ref().map_or("it", |runtime| runtime.name);
     let condition = |result: &ScenarioResult| match result.name.scenario.redelivery {
         Redelivery::ManualRetry => "a person presses Retry after a lost response".to_owned(),
         Redelivery::Concurrent => "two executions overlap".to_owned(),
@@ -174,7 +170,7 @@ pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>
             })
         });
         (
-            format!("If {wanted}, n8n repeats {}.", and(&distinct(repeated))),
+            format!("If {wanted}, {runtime} repeats {}.", and(&distinct(repeated))),
             results().map(|result| result.name).collect(),
         )
     };
@@ -186,10 +182,10 @@ pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>
 
 fn idle_sweeper(outcome: &DrillOutcome) -> Option<String> {
     let names: Vec<_> = outcome
-        .insight
-        .as_ref()?
-        .own_sweepers()
-        .map(|name| format!("\"{}\"", printable(name)))
+        .target
+        .user_sweepers
+        .iter()
+        .map(|name| in_quotes(name))
         .collect();
     (!names.is_empty() && !outcome.has_swept()).then(|| {
         format!(
@@ -231,7 +227,7 @@ fn costs(outcome: &DrillOutcome) -> Vec<String> {
 }
 
 /// Returns what the verdict takes for granted.
-pub(super) fn assumptions(outcome: &DrillOutcome) -> Vec<String> {
+pub(crate) fn assumptions(outcome: &DrillOutcome) -> Vec<String> {
     let baseline = &outcome.baseline;
     let is_declared = |endpoint: &str| baseline.assumptions.iter().any(|one| one.covers(endpoint));
     let harmless = baseline.run.requests.iter().filter(|request| {
@@ -268,7 +264,7 @@ fn tried(outcome: &DrillOutcome) -> String {
     let (calls, done) = (outcome.names.len(), outcome.tried());
     let watched = match outcome.quiet {
         Some(quiet) => format!("Watched until no call had come for {}", duration_text(quiet)),
-        None if outcome.insight.is_some() => "Watched until all executions had ended".to_owned(),
+        None if outcome.target.is_hosted() => "Watched until all executions had ended".to_owned(),
         None => "Watched until the command's processes had ended".to_owned(),
     };
     format!(
@@ -314,17 +310,13 @@ pub(super) fn omissions(outcome: &DrillOutcome) -> Vec<String> {
         .collect()
 }
 
-/// Returns the sentence about the n8n that ran the workflow, and the changes, each with whether it may have removed a guard.
-pub(super) fn n8n(outcome: &DrillOutcome) -> Option<(String, Vec<(String, bool)>)> {
-    let n8n = outcome.n8n.as_ref()?;
-    let how = if n8n.changes.is_empty() {
+/// Returns the sentence about the runtime of a hosted target, and the changes that it introduces.
+pub(super) fn runtime(outcome: &DrillOutcome) -> Option<(String, &[NodeChange])> {
+    let Runtime { name, version, changes } = outcome.target.runtime.as_ref()?;
+    let how = if changes.is_empty() {
         "with its own nodes"
     } else {
         "with these changes"
     };
-    let changes = n8n
-        .changes
-        .iter()
-        .map(|change| (change.to_string(), change.may_be_guard()));
-    Some((format!("It ran in n8n {}, {how}.", n8n.version), changes.collect()))
+    Some((format!("It ran in {name} {version}, {how}."), changes))
 }

@@ -1,10 +1,9 @@
 //! The table of a report: how often each call took effect at worst, under each kind of failure.
 
-use crate::drill::names::distinct;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::{SCENARIOS, ScenarioName};
-use crate::drill::scenario_result::ScenarioResult;
-use crate::drill::verdict::Verdict;
+use crate::drill::verdict::{ScenarioResult, Verdict};
+use crate::drill::wording::distinct;
 
 #[derive(Debug)]
 pub(super) struct Table {

@@ -4,12 +4,13 @@ use std::fmt::Write as _;
 
 use unicode_width::UnicodeWidthStr as _;
 
-use super::summary::{n8n, remarks, sentence};
+use super::summary::{remarks, runtime, sentence};
 use super::table::{Table, TableCell, table};
 use crate::drill::findings::findings;
-use crate::drill::names::shortened;
 use crate::drill::outcome::DrillOutcome;
+use crate::drill::target::NodeChange;
 use crate::drill::verdict::Verdict;
+use crate::drill::wording::shortened;
 use crate::terminal::printable;
 
 const WIDTH: usize = 100;
@@ -47,10 +48,10 @@ pub(crate) fn text(outcome: &DrillOutcome, color: bool) -> String {
     for (label, text) in remarks {
         let _ = writeln!(out, "{}", wrapped(&format!("{label}: {text}"), 2));
     }
-    if let Some((sentence, changes)) = n8n(outcome) {
+    if let Some((sentence, changes)) = runtime(outcome) {
         let _ = writeln!(out, "{sentence}");
-        for (change, may_be_guard) in changes {
-            let _ = writeln!(out, "{} {}", if may_be_guard { "!" } else { "-" }, wrapped(&change, 2));
+        for NodeChange { text, may_be_guard, .. } in changes {
+            let _ = writeln!(out, "{} {}", if *may_be_guard { "!" } else { "-" }, wrapped(text, 2));
         }
     }
     out
@@ -64,7 +65,7 @@ fn painted(text: &str, code: &str, color: bool) -> String {
     }
 }
 
-pub(super) fn headline(verdict: Verdict, text: &str, color: bool) -> String {
+pub(crate) fn headline(verdict: Verdict, text: &str, color: bool) -> String {
     let (mark, code) = mark(verdict);
     format!(
         "{} {}\n",
@@ -74,7 +75,7 @@ pub(super) fn headline(verdict: Verdict, text: &str, color: bool) -> String {
 }
 
 /// Returns the sign of a verdict and its colour. Only a safe drill gets a tick.
-pub(super) fn mark(verdict: Verdict) -> (&'static str, &'static str) {
+pub(crate) fn mark(verdict: Verdict) -> (&'static str, &'static str) {
     match verdict {
         Verdict::Duplicate => ("✗", "1;31"),
         Verdict::Inconclusive => ("?", "1;33"),
@@ -128,7 +129,7 @@ fn write_table(table: &Table, paint: &dyn Fn(&str, &str) -> String, out: &mut St
 }
 
 /// Breaks a text into lines that follow an indent. A word that is longer than a line is broken too.
-pub(super) fn wrapped(text: &str, indent: usize) -> String {
+pub(crate) fn wrapped(text: &str, indent: usize) -> String {
     let width = WIDTH - indent;
     let mut lines = vec![String::new()];
     for word in printable(&text.replace('\n', " ")).split(' ') {

@@ -3,12 +3,10 @@
 use std::fmt::Write as _;
 
 use super::escaped;
-use crate::drill::names::{CallName, counted, shortened};
-use crate::drill::outcome::DrillOutcome;
-use crate::drill::request::Request;
-use crate::drill::run::{Try, TryReason};
-use crate::drill::scenario_result::ScenarioResult;
-use crate::drill::state;
+use crate::drill::observed::{Request, Try, TryReason};
+use crate::drill::outcome::{CallName, DrillOutcome};
+use crate::drill::verdict::{ScenarioResult, state};
+use crate::drill::wording::{counted, shortened};
 use crate::ledger::{Fate, Outcome};
 
 /// The most calls that a timeline shows. Beyond that, only those around the fault and the duplicates are shown.
@@ -91,7 +89,7 @@ pub(super) fn write_timeline(outcome: &DrillOutcome, result: &ScenarioResult, pa
         Some(error) => format!("It ended with an error: {}", shortened(error.summary(), 200)),
         None => "It reported success.".to_owned(),
     };
-    if run.trouble.is_none() && !outcome.baseline.is_async {
+    if run.failure.is_none() && !outcome.baseline.is_async {
         let _ = writeln!(page, "<p class=\"event\">{}</p>", escaped(&end));
     }
 }

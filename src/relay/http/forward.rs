@@ -99,7 +99,7 @@ impl RequestForwarder {
                 () = self.silence() => Err(NoUpstreamResponse {
                     outcome: self.outcome_without_response(),
                     status: 504,
-                    why: format!("the upstream has not answered for {:?}", self.patience()),
+                    why: format!("the upstream has not answered for {:?}", self.upstream_timeout()),
                 }),
                 () = stop.cancelled() => Err(stopped(self.outcome_without_response())),
             };
@@ -177,14 +177,14 @@ impl RequestForwarder {
         }
     }
 
-    fn patience(&self) -> Duration {
+    fn upstream_timeout(&self) -> Duration {
         let relay = &self.http_relay.relay;
         relay.spec.timeout.unwrap_or(relay.context.limits.idle)
     }
 
     /// Waits until the upstream has been silent for too long since it was last sent something, or since now, when it is connected.
     async fn silence(&self) {
-        let (connected, patience) = (Instant::now(), self.patience());
+        let (connected, upstream_timeout) = (Instant::now(), self.upstream_timeout());
         loop {
             let now = Instant::now();
             let end = self
@@ -192,7 +192,7 @@ impl RequestForwarder {
                 .upstream_silent_since()
                 .unwrap_or(now)
                 .max(connected)
-                + patience;
+                + upstream_timeout;
             if end <= now {
                 return;
             }
@@ -256,7 +256,7 @@ impl RequestForwarder {
             (incoming, body_end),
             Arc::clone(&self.upload_progress),
             record,
-            self.patience(),
+            self.upstream_timeout(),
             Arc::clone(&context.pipeline),
         );
         headers::response(
@@ -280,7 +280,7 @@ impl RequestForwarder {
             streamed: Some(Box::new(StreamedResponse {
                 head,
                 body: stream_body(download),
-                patience: self.patience(),
+                patience: self.upstream_timeout(),
             })),
             outcome,
             replays_accepted: outcome == Outcome::Replayed,

@@ -141,7 +141,7 @@ impl ContinueSignal {
     fn new(upload_progress: &Arc<UploadProgress>) -> Self {
         let upload_progress = Arc::clone(upload_progress);
         Self(Box::pin(async move {
-            let patience = async {
+            let upstream_timeout = async {
                 tokio::time::sleep(CONTINUE_TIMEOUT).await;
                 if upload_progress.answered.is_cancelled() {
                     std::future::pending().await
@@ -150,7 +150,7 @@ impl ContinueSignal {
             tokio::select! {
                 () = upload_progress.wanted.cancelled() => true,
                 () = upload_progress.response_ended.cancelled() => false,
-                () = patience => true,
+                () = upstream_timeout => true,
             }
         }))
     }

@@ -34,7 +34,7 @@ pub(super) struct UpstreamSession {
     pub(super) unread: Vec<u8>,
     /// How many of these bytes were already parsed as a part of the next reply.
     seen: usize,
-    patience: Duration,
+    upstream_timeout: Duration,
     /// Whether the relay has logged in, which is allowed only once per session (RFC 4954, section 4).
     logged_in: bool,
     /// Total bytes sent and received.
@@ -68,7 +68,7 @@ impl UpstreamSession {
     /// Connects to the upstream; the greeting still has to be read.
     pub(super) async fn open(relay: &Arc<Relay>) -> Result<Self, NoReply> {
         let upstream = &relay.spec.upstream;
-        let patience = relay.spec.timeout.unwrap_or(relay.context.limits.idle);
+        let upstream_timeout = relay.spec.timeout.unwrap_or(relay.context.limits.idle);
         let connecting = async {
             let stream = TcpStream::connect((upstream.host.as_str(), upstream.port)).await?;
             stream.set_nodelay(true)?;
@@ -79,7 +79,7 @@ impl UpstreamSession {
             }
         };
         let timed_out = || io::Error::new(io::ErrorKind::TimedOut, "there was no connection in time");
-        let connecting = tokio::time::timeout(patience.min(CONNECT_TIMEOUT), connecting);
+        let connecting = tokio::time::timeout(upstream_timeout.min(CONNECT_TIMEOUT), connecting);
         let stop = &relay.context.pipeline.stop;
         let stream = tokio::select! {
             stream = connecting => stream.map_err(|_| timed_out()).and_then(|stream| stream).map_err(NoReply::CannotConnect)?,
@@ -91,7 +91,7 @@ impl UpstreamSession {
             replies: ReplyReader::default(),
             unread: Vec::new(),
             seen: 0,
-            patience,
+            upstream_timeout,
             logged_in: false,
             bytes: (0, 0),
         })
@@ -125,7 +125,7 @@ impl UpstreamSession {
             stream.write_all(bytes).await?;
             stream.flush().await
         };
-        with_timeout(&self.relay, self.patience, sending).await?;
+        with_timeout(&self.relay, self.upstream_timeout, sending).await?;
         self.bytes.0 += bytes.len() as u64;
         Ok(())
     }
@@ -141,7 +141,7 @@ impl UpstreamSession {
                 self.unread.drain(..std::mem::take(&mut self.seen));
                 return Ok(reply);
             }
-            let read = with_timeout(&self.relay, self.patience, self.stream.read(&mut buffer)).await?;
+            let read = with_timeout(&self.relay, self.upstream_timeout, self.stream.read(&mut buffer)).await?;
             if read == 0 {
                 return Err(NoReply::ConnectionLost(io::ErrorKind::UnexpectedEof.into()));
             }
@@ -156,7 +156,12 @@ impl UpstreamSession {
         if !self.unread.is_empty() {
             return Err(NoReply::NotSmtp);
         }
-        let stream = with_timeout(&self.relay, self.patience, tls_handshake(&self.relay, self.stream)).await?;
+        let stream = with_timeout(
+            &self.relay,
+            self.upstream_timeout,
+            tls_handshake(&self.relay, self.stream),
+        )
+        .await?;
         Ok(Self { stream, ..self })
     }
 
@@ -194,11 +199,11 @@ fn positive(reply: UpstreamReply) -> Result<UpstreamReply, NoReply> {
 /// Runs an operation until the upstream's timeout, or until the suite stops.
 async fn with_timeout<T>(
     relay: &Relay,
-    patience: Duration,
+    upstream_timeout: Duration,
     operation: impl Future<Output = io::Result<T>>,
 ) -> Result<T, NoReply> {
     tokio::select! {
-        result = tokio::time::timeout(patience, operation) => match result {
+        result = tokio::time::timeout(upstream_timeout, operation) => match result {
             Ok(result) => result.map_err(NoReply::ConnectionLost),
             Err(_) => Err(NoReply::ReplyTimeout),
         },

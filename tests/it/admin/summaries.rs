@@ -40,6 +40,7 @@ async fn a_summary_says_what_a_request_created_changed_or_left_unchanged() {
             ]);
             assert_eq!(summaries.iter().map(changes).collect::<Value>(), expected);
             assert_eq!(summaries[3]["key_place"], "the Idempotency-Key header");
+            assert_eq!(summaries[3]["key_header"], "Idempotency-Key");
             assert_eq!(summaries[4]["key_mismatch"], true);
             assert_eq!(summaries[5]["changes"][1]["target"], "c@example.com");
             assert!(app.admin(Call::get("/_events")).await["events"][0].get("summary").is_none());

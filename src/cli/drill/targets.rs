@@ -1,0 +1,122 @@
+//! What starts the workflow and the sweeper, made from the arguments.
+
+use std::sync::Arc;
+
+use super::arguments::{Drill, Drilled};
+use super::server::{ProcessSetup, UsedServer};
+use super::worker;
+use crate::cli::{CommandError, Console, json_body};
+use crate::deliver::{AllowedHosts, DeliveryTarget, HttpSender, SignatureScheme, SigningSecret};
+use crate::drill::target::{CommandTarget, EventRequest, Target, UrlTarget};
+use crate::ledger::secrets;
+
+impl Drill {
+    pub(super) async fn drill_target(
+        &self,
+        drilled: Drilled<'_>,
+        server: &UsedServer,
+        setup: &ProcessSetup,
+        sign: Option<SigningSecret>,
+        console: &mut Console<'_>,
+    ) -> Result<Arc<dyn Target>, CommandError> {
+        let (url, body) = match (drilled, &server.own) {
+            (Drilled::File(_), _) => unreachable!("each trigger of a file is a target of its own"),
+            (Drilled::Url(url), _) => (url.to_owned(), body(self.data.as_deref(), console)?),
+            (Drilled::Demo, Some(suite)) => {
+                let url = worker::start(suite.addresses()).await?;
+                (url, r#"{"order": "{run}", "email": "b@example.com"}"#.to_owned())
+            }
+            (Drilled::Demo, None) => unreachable!("the demo has a server of its own"),
+            (Drilled::Command, _) => return Ok(command_target(self.command.clone(), setup)),
+        };
+        self.url_target(EventRequest {
+            method: self.request.clone(),
+            url,
+            headers: self.headers()?,
+            body,
+            sign,
+        })
+    }
+
+    /// Returns the sweeper, unless it is a workflow file.
+    pub(super) fn sweeper(
+        &self,
+        drilled: Drilled<'_>,
+        setup: &ProcessSetup,
+        console: &mut Console<'_>,
+    ) -> Result<Option<Arc<dyn Target>>, CommandError> {
+        let Some(sweep) = self.sweep.as_deref().filter(|_| self.sweep_file(drilled).is_none()) else {
+            return Ok(None);
+        };
+        let Some((method, url)) = self.sweep_request() else {
+            return Ok(Some(command_target(
+                ["sh", "-c", sweep].map(str::to_owned).to_vec(),
+                setup,
+            )));
+        };
+        let body = body(self.sweep_data.as_deref(), console)?;
+        let request = EventRequest {
+            method,
+            url: url.to_owned(),
+            headers: Vec::new(),
+            body,
+            sign: None,
+        };
+        self.url_target(request).map(Some)
+    }
+
+    pub(super) fn signing_secret(&self, drilled: Drilled<'_>) -> Result<Option<SigningSecret>, CommandError> {
+        let wrong = |text: &str| Err(CommandError::Usage(text.to_owned()));
+        let (scheme, secret) = match self.sign.as_deref().map(|sign| sign.split_once(':')) {
+            None => return Ok(None),
+            Some(Some(("stripe", secret))) => (SignatureScheme::Stripe, secret),
+            Some(Some(("standard", secret))) => (SignatureScheme::Standard, secret),
+            Some(_) => return wrong("--sign is stripe:SECRET or standard:SECRET"),
+        };
+        match (SigningSecret::parse(scheme, secret), drilled) {
+            (Err(allowed), _) => wrong(&format!("the secret of --sign must be {allowed}")),
+            (_, Drilled::File(_)) => wrong("--sign is for a URL; a workflow file gets its event unsigned"),
+            (Ok(secret), Drilled::Url(_)) => Ok(Some(secret)),
+            (Ok(_), _) => Ok(None),
+        }
+    }
+
+    pub(super) fn headers(&self) -> Result<Vec<(String, String)>, CommandError> {
+        let pair = |header: &String| match header.split_once(':') {
+            Some((name, value)) => Ok((name.trim().to_owned(), value.trim().to_owned())),
+            None => Err(CommandError::Usage(format!(
+                "`{header}` is no header; write 'Name: value'"
+            ))),
+        };
+        self.header.iter().map(pair).collect()
+    }
+
+    fn url_target(&self, request: EventRequest) -> Result<Arc<dyn Target>, CommandError> {
+        let parsed = DeliveryTarget::parse(&request.url.replace("{run}", "1"));
+        let parsed =
+            parsed.map_err(|error| CommandError::Usage(format!("`{}` {error}", secrets::clean(&request.url))))?;
+        // The user has named this host, wherever it is.
+        let sender = HttpSender::new(AllowedHosts::new(&[parsed.host().to_owned()]), []);
+        let sender = sender.map_err(|error| CommandError::Usage(error.to_string()))?;
+        Ok(Arc::new(UrlTarget::new(request, sender.timeout(self.timeout))))
+    }
+}
+
+fn command_target(words: Vec<String>, setup: &ProcessSetup) -> Arc<dyn Target> {
+    Arc::new(CommandTarget::new(
+        words,
+        setup.variables.clone(),
+        setup.firewall.clone(),
+    ))
+}
+
+/// Returns the body that an argument gives or names.
+pub(super) fn body(argument: Option<&str>, console: &mut Console<'_>) -> Result<String, CommandError> {
+    let data = argument.unwrap_or_default();
+    let Some(name) = data.strip_prefix('@') else {
+        return Ok(data.to_owned());
+    };
+    let event = console.read(name)?;
+    json_body::warn_if_invalid_event(name, &event, console);
+    Ok(event)
+}

@@ -1,0 +1,53 @@
+//! Former names that programs may still use. `docs/upgrading.md` lists them.
+
+pub(crate) mod drill;
+
+use crate::attempt::ProviderInfo;
+use crate::ledger::Ledger;
+use crate::relay::RelayRegistry;
+use crate::store::Scope;
+use crate::suite::Suite;
+
+/// Declares the former names of a module's types, each as `type Old = New;` or `use Old = New;`.
+///
+/// Only `type` makes the compiler warn. But only `use` works for traits, for the constructors of tuple and unit structs, and for imports of an
+/// enum's variants.
+macro_rules! renamed {
+    ($($form:tt $old:ident = $new:ident;)*) => { $($crate::renamed!(@ $form $old $new);)* };
+    (@ type $old:ident $new:ident) => {
+        #[doc = concat!("The former name of [`", stringify!($new), "`].")]
+        #[deprecated = "renamed; docs/upgrading.md has the new name"]
+        pub type $old = $new;
+    };
+    (@ use $old:ident $new:ident) => {
+        #[doc = concat!("The former name of [`", stringify!($new), "`].")]
+        #[deprecated = "renamed; docs/upgrading.md has the new name"]
+        pub use self::$new as $old;
+    };
+}
+pub(crate) use renamed;
+
+impl Suite {
+    /// Waits until all work that is due now is done.
+    #[deprecated = "renamed to `wait_for_due_work`"]
+    pub async fn caught_up(&self, scope: Option<&Scope>) {
+        self.wait_for_due_work(scope).await;
+    }
+}
+
+impl Ledger {
+    /// Waits until the responses that are being sent have been counted.
+    #[deprecated = "renamed to `wait_for_pending_answers`"]
+    pub async fn settle_answers(&self) {
+        self.wait_for_pending_answers().await;
+    }
+}
+
+impl RelayRegistry {
+    /// Lists the name, class and operations of every relay that was ever started.
+    #[deprecated = "renamed to `info`"]
+    #[must_use]
+    pub fn about(&self) -> Vec<&'static ProviderInfo> {
+        self.info()
+    }
+}

@@ -1,0 +1,135 @@
+//! Why something happened twice, read from the evidence of one run.
+
+use crate::drill::observed::{Request, TryReason};
+use crate::drill::outcome::{DrillOutcome, model};
+use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
+use crate::drill::verdict::{Duplicate, ScenarioResult};
+use crate::drill::wording::times;
+
+/// The cause of a duplicate. Scenarios with one cause have one fix.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// It happens twice without any fault.
+    InBaseline,
+    /// The provider enforces keys, and the repeat had none.
+    NoKey,
+    /// The provider enforces keys, and the repeat had another.
+    NewKey,
+    /// The webhook has a stable id, which only its receiver can check.
+    UncheckedId,
+    /// Another provider was asked to do the same.
+    Fallback,
+    /// A language model called its tool again.
+    ModelRetry,
+    /// The call was retried within one try of the job.
+    Retry,
+    /// The call was sent again after another call had failed, and the drill saw no second run.
+    Resend,
+    Sweeper,
+    /// It happened beside other events, and not alone.
+    Race,
+    /// The job ran again, and nothing kept it from repeating the call.
+    Unguarded,
+}
+
+pub(crate) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> Cause {
+    let Duplicate {
+        first, repeat, call, ..
+    } = duplicate;
+    let (run, scenario) = (&result.run, result.name.scenario);
+    let reason = run.reason_of(repeat.request.id);
+    let is_killed = run.killed_after.is_some_and(|id| repeat.request.id > id);
+    let is_own_fault = match (result.name.faulted_call(), call) {
+        // A hosted workflow retries a node from its first item, and a sub-workflow from its first node.
+        (Some(_), Some(_)) if outcome.target.is_hosted() => true,
+        (Some(faulted), Some(call)) => faulted == *call || run.failed.contains(&first.request.id),
+        _ => false,
+    };
+    // In an outbox, the schedule makes the first call too.
+    // The same holds for any sweeper, which without a failure only sends what a second delivery has added.
+    let is_outbox =
+        (outcome.target.is_hosted() || run.failed.is_empty()) && run.reason_of(first.request.id) == TryReason::Sweep;
+    let is_next_sweep = is_outbox && run.try_number(first.request.id) != run.try_number(repeat.request.id);
+    let is_same_try = !is_next_sweep
+        && reason == run.reason_of(first.request.id)
+        && scenario.redelivery != Redelivery::Concurrent
+        && !is_killed;
+    match () {
+        () if result.name == ScenarioName::BASELINE => Cause::InBaseline,
+        () if result.is_race => Cause::Race,
+        () if first.request.provider != repeat.request.provider => Cause::Fallback,
+        () if model::made_repeat(run, &first.request, &repeat.request) => Cause::ModelRetry,
+        () if repeat.enforces_key && (repeat.key().is_none() || first.key().is_none()) => Cause::NoKey,
+        () if repeat.enforces_key => Cause::NewKey,
+        () if repeat.change.kind == "delivery" && repeat.key().is_some() && repeat.key() == first.key() => {
+            Cause::UncheckedId
+        }
+        () if reason == TryReason::Sweep && !is_outbox => Cause::Sweeper,
+        () if is_same_try && is_own_fault && scenario.fault != Injection::Kill => Cause::Retry,
+        () if is_same_try && !run.failed.is_empty() && !is_outbox => Cause::Resend,
+        () => Cause::Unguarded,
+    }
+}
+
+/// Says what happened, in one sentence.
+pub(crate) fn evidence(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> String {
+    let (run, story) = (&result.run, outcome.story(result.name));
+    let (first, repeat) = (&duplicate.first.request, &duplicate.repeat.request);
+    let cause = cause(outcome, result, duplicate);
+    let is_own = duplicate.call.is_some() && duplicate.call == result.name.call;
+    let it = match duplicate.call {
+        _ if is_own => "it".to_owned(),
+        Some(call) => outcome.names[call].phrase(),
+        None => format!("the {}", duplicate.repeat.change.kind),
+    };
+    let has_looked = run.requests.iter().any(|request| {
+        let is_between = request.id > first.id && request.id < repeat.id && request.provider == repeat.provider;
+        // Tokens, schemas and the first step of an upload are reads, too.
+        let path = |request: &Request| request.summary.endpoint.split(' ').nth(1).map(str::to_owned);
+        let is_search =
+            request.operation != repeat.operation && (request.mentions(&run.id) || path(request) == path(repeat));
+        is_between && is_search && request.outcome == Some(crate::ledger::Outcome::Read)
+    });
+    let verb = if has_looked {
+        "looks first, and still sends"
+    } else {
+        "sends"
+    };
+    let actor = match run.reason_of(repeat.id) {
+        TryReason::Sweep => "the sweeper",
+        _ if result.name.scenario.redelivery == Redelivery::Concurrent => "the second run",
+        TryReason::NextTick => "the next tick",
+        TryReason::ManualRetry => "the retry",
+        TryReason::AfterError => "the job fails, and its next run",
+        TryReason::AfterSuccess | TryReason::WhileHeld => "the second run",
+        TryReason::First if run.killed_after.is_some() => "the job comes back and",
+        TryReason::First => "the workflow",
+    };
+    let how = match cause {
+        Cause::InBaseline if result.is_unsteady => {
+            return format!("After the scenarios, the workflow sends {it} again for an event without any fault.");
+        }
+        Cause::Race => {
+            let (name, event) = (outcome.name_of(result, duplicate).phrase(), &outcome.event);
+            let count = times(duplicate.count);
+            return format!(
+                "While other events were under way, {name} was sent {count} for one {event}, in {}. In a second run alone, that did not happen.",
+                result.name
+            );
+        }
+        Cause::InBaseline => return format!("Even without a fault, the workflow sends {it} again with equal content."),
+        Cause::ModelRetry => return format!("When {story}, the model reads the error and calls its tool again."),
+        Cause::NoKey => ", without an idempotency key".to_owned(),
+        Cause::NewKey => ", with a new idempotency key".to_owned(),
+        Cause::UncheckedId => ", with the same id".to_owned(),
+        Cause::Fallback => format!(", through {}", repeat.summary.service),
+        _ if duplicate.first.change.title != duplicate.repeat.change.title => ", in other words".to_owned(),
+        _ => String::new(),
+    };
+    let unsteady = if result.is_unsteady {
+        " That does not happen every time."
+    } else {
+        ""
+    };
+    format!("When {story}, {actor} {verb} {it} again{how}.{unsteady}")
+}

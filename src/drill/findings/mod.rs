@@ -1,0 +1,212 @@
+//! Groups the scenarios of a drill into findings: one for each cause, money first, then messages, then records.
+
+mod advice;
+mod cause;
+mod doubt_advice;
+
+use std::mem::{Discriminant, discriminant};
+
+pub(crate) use self::advice::{Advice, capitalized};
+pub(crate) use self::cause::{Cause, cause, evidence};
+pub(crate) use self::doubt_advice::HANDSHAKE_FIX;
+use super::observed::{Repeat, RepeatKind, TryReason};
+use super::outcome::DrillOutcome;
+use super::scenario::{Injection, Redelivery, Scenario, ScenarioName};
+use super::target::Target;
+use super::verdict::{Doubt, Duplicate, Loss, ScenarioResult, Verdict};
+use super::wording::{and, distinct, times};
+use crate::ledger::summary::{Category, Transport};
+
+/// One cause, with the scenarios that show it.
+#[derive(Clone, Debug)]
+pub(crate) struct Finding {
+    pub(crate) verdict: Verdict,
+    pub(crate) category: Category,
+    /// The calls that it is about.
+    pub(crate) calls: Vec<usize>,
+    pub(crate) advice: Advice,
+    /// The scenarios, beginning with the one that serves as the example.
+    pub(crate) scenarios: Vec<ScenarioName>,
+    /// The two calls of the example, if it is a duplicate.
+    pub(crate) repeat: Option<Repeat>,
+}
+
+/// What the scenarios of one finding have in common.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Key {
+    /// With the group of calls, unless one fix serves all.
+    Duplicate(Cause, Option<usize>),
+    /// With the group of calls, and for a job that is not back whether it was killed.
+    Doubt(Discriminant<Doubt>, Option<usize>, bool),
+    Loss(Discriminant<Loss>),
+}
+
+type Case<'o> = (&'o ScenarioResult, Option<&'o Duplicate>);
+
+pub(crate) fn findings(outcome: &DrillOutcome) -> Vec<Finding> {
+    let mut groups: Vec<(Key, Vec<Case<'_>>)> = Vec::new();
+    for result in &outcome.results {
+        for (key, duplicate) in keys(outcome, result) {
+            match groups.iter_mut().find(|(known, _)| *known == key) {
+                Some((_, cases)) => cases.push((result, duplicate)),
+                None => groups.push((key, vec![(result, duplicate)])),
+            }
+        }
+    }
+    let mut findings: Vec<_> = groups
+        .into_iter()
+        .map(|(key, cases)| finding(outcome, key, cases))
+        .collect();
+    findings.sort_by_key(|finding| (finding.verdict, finding.category, finding.calls.first().copied()));
+    findings
+}
+
+fn keys<'o>(outcome: &DrillOutcome, result: &'o ScenarioResult) -> Vec<(Key, Option<&'o Duplicate>)> {
+    let judgement = &result.judgement;
+    let group = |call: usize| outcome.first_like(call);
+    let of_duplicate = |duplicate: &'o Duplicate| {
+        let effect = &duplicate.repeat;
+        // A webhook, a database row and a call to an unknown service each have one fix, whatever repeats them.
+        let has_own_fix = effect.change.kind == "delivery"
+            || effect.request.summary.transport == Transport::Sql
+            || !effect.is_modelled()
+            || !effect.adds_up();
+        let key = match cause(outcome, result, duplicate) {
+            Cause::Retry | Cause::Resend | Cause::Sweeper | Cause::Unguarded
+                if has_own_fix && !outcome.target.is_hosted() =>
+            {
+                Key::Duplicate(Cause::Retry, duplicate.call.map(group))
+            }
+            cause @ (Cause::Unguarded | Cause::Resend | Cause::Race) => Key::Duplicate(cause, None),
+            cause => Key::Duplicate(cause, duplicate.call.map(group)),
+        };
+        (key, Some(duplicate))
+    };
+    let mut keys: Vec<_> = judgement.duplicates.iter().map(of_duplicate).collect();
+    if let Some(doubt) = judgement.doubt.as_ref().filter(|_| keys.is_empty()) {
+        let is_killed = *doubt == Doubt::JobNotRetried && result.run.killed_after.is_some();
+        keys.push((
+            Key::Doubt(discriminant(doubt), doubt.call().map(group), is_killed),
+            None,
+        ));
+    }
+    // What a run does to later events is a finding, whatever it does to its own.
+    if let Some(loss) = judgement.loss.filter(|_| keys.is_empty() || result.blockage.is_some()) {
+        keys.push((Key::Loss(discriminant(&loss)), None));
+    }
+    keys
+}
+
+fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Finding {
+    // The best example is quick, and has the fault at the call that is repeated.
+    cases.sort_by_key(|(result, duplicate)| {
+        let is_indirect =
+            duplicate.is_some_and(|duplicate| result.name.call.is_some_and(|call| Some(call) != duplicate.call));
+        (is_indirect, result.name.scenario.rank(), result.name.call)
+    });
+    let (example, duplicate) = cases[0];
+    let mut scenarios: Vec<_> = cases.iter().map(|(result, _)| result.name).collect();
+    scenarios.dedup();
+    let mut repeat = None;
+    let (mut calls, advice): (Vec<usize>, _) = match (key, duplicate, &example.judgement.doubt, example.judgement.loss)
+    {
+        (Key::Duplicate(cause, _), Some(duplicate), ..) => {
+            let results: Vec<_> = cases.iter().map(|(result, _)| *result).collect();
+            repeat = repeat_of(cause, duplicate, &results);
+            let nodes = repeat.and_then(|repeat| outcome.node_advice.get(&repeat).cloned());
+            let (fix, assume) = advice::for_duplicate(outcome, cause, duplicate, &results, nodes.unwrap_or_default());
+            let duplicates = || {
+                cases
+                    .iter()
+                    .filter_map(|(result, duplicate)| Some((*result, (*duplicate)?)))
+            };
+            let names = distinct(duplicates().map(|(result, duplicate)| outcome.name_of(result, duplicate).phrase()));
+            let most = duplicates()
+                .map(|(_, duplicate)| duplicate.count)
+                .max()
+                .unwrap_or_default();
+            let is_second_run =
+                cause == Cause::Unguarded && example.run.reason_of(duplicate.repeat.request.id) != TryReason::Sweep;
+            let title = match cause {
+                Cause::Race => format!("A race between events repeats {}", and(&names)),
+                _ if is_second_run => format!("A second run repeats {}", and(&names)),
+                _ => format!("{} can happen {}", capitalized(&and(&names)), times(most)),
+            };
+            let mut why = evidence(outcome, example, duplicate);
+            // The headline has the highest count, so a finding must say where that was seen.
+            let is_told = most <= 2 || (cause == Cause::Race && duplicate.count == most);
+            if let Some((worst, _)) = duplicates().find(|(_, duplicate)| duplicate.count == most && !is_told) {
+                why += &format!(" In {}, it happens {}.", worst.name, times(most));
+            }
+            (
+                duplicates().filter_map(|(_, duplicate)| duplicate.call).collect(),
+                Advice {
+                    title,
+                    why,
+                    fix,
+                    assume,
+                },
+            )
+        }
+        (Key::Doubt(..), _, Some(doubt), _) => (
+            doubt.call().into_iter().collect(),
+            doubt_advice::for_doubt(outcome, example, doubt),
+        ),
+        (.., Some(loss @ Loss::LaterEvents(call))) => (vec![call], advice::for_loss(outcome, example, loss)),
+        (.., loss) => {
+            let missing = cases
+                .iter()
+                .flat_map(|(result, _)| result.judgement.missing.iter().copied());
+            (
+                missing.collect(),
+                advice::for_loss(outcome, example, loss.unwrap_or(Loss::Silent)),
+            )
+        }
+    };
+    calls.sort_unstable();
+    calls.dedup();
+    let categories = calls
+        .iter()
+        .map(|call| outcome.baseline.main_effect(*call).change.category);
+    let own = duplicate.map(|duplicate| duplicate.first.change.category);
+    Finding {
+        verdict: match key {
+            Key::Duplicate(..) => Verdict::Duplicate,
+            Key::Doubt(..) => Verdict::Inconclusive,
+            Key::Loss(_) => Verdict::Lost,
+        },
+        category: categories.chain(own).min().unwrap_or_default(),
+        calls,
+        advice,
+        scenarios,
+        repeat,
+    }
+}
+
+/// Describes a duplicate for the target. `results` are all that show its cause.
+fn repeat_of(cause: Cause, duplicate: &Duplicate, results: &[&ScenarioResult]) -> Option<Repeat> {
+    let any = |is: fn(&Scenario) -> bool| results.iter().any(|result| is(result.name.scenario));
+    let follows_success = any(|one| one.fault == Injection::None);
+    let follows_failure = any(|one| one.redelivery == Redelivery::AfterError && one.fault != Injection::Kill);
+    let is_concurrent = any(|one| matches!(one.redelivery, Redelivery::Concurrent | Redelivery::WhileHeld));
+    let kind = match cause {
+        Cause::Retry => RepeatKind::Retry,
+        Cause::Unguarded if follows_success => RepeatKind::AfterSuccess,
+        Cause::Unguarded if is_concurrent && !follows_failure => RepeatKind::OnlyConcurrent,
+        Cause::Unguarded => RepeatKind::AfterFailure,
+        _ => RepeatKind::Other,
+    };
+    Some(Repeat {
+        first: duplicate.first.request.arrived?,
+        second: duplicate.repeat.request.arrived?,
+        kind,
+    })
+}
+
+/// Adds to an outcome what its target knows after the last run.
+pub(crate) fn ask_target(outcome: &mut DrillOutcome, target: &dyn Target) {
+    outcome.target_summary = target.summary();
+    for repeat in findings(outcome).into_iter().filter_map(|finding| finding.repeat) {
+        outcome.node_advice.insert(repeat, target.advice(repeat));
+    }
+}

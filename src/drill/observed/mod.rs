@@ -1,0 +1,11 @@
+//! The plain data that a drill collects: runs, their requests, how each start ended, and which node made a call.
+
+pub(crate) mod origin;
+mod request;
+mod run;
+pub(crate) mod trigger_end;
+
+pub(crate) use self::origin::{CallOrigin, NodeAdvice, NodeRole, Repeat, RepeatKind, ReplacedGuard};
+pub(crate) use self::request::Request;
+pub(crate) use self::run::{Run, RunFailure, Try, TryReason, created_ids, is_id_character};
+pub(crate) use self::trigger_end::{EndKind, TriggerEnd};

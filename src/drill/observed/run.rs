@@ -1,0 +1,215 @@
+//! What was observed in one run.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use super::request::Request;
+use super::trigger_end::{EndKind, TriggerEnd};
+
+/// One event, with all that the workflow did about it.
+#[derive(Clone, Debug, Default)]
+#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
+pub(crate) struct Run {
+    /// The number that stood in place of `{run}`.
+    pub(crate) id: String,
+    pub(crate) requests: Vec<Arc<Request>>,
+    /// Each start of the workflow, or of its sweeper.
+    pub(crate) tries: Vec<Try>,
+    /// Whether the scenario's fault met its call.
+    pub(crate) fired: bool,
+    /// The requests that the drill made fail.
+    pub(crate) failed: Vec<u64>,
+    /// The requests that the drill held up or made fail.
+    pub(crate) touched: Vec<u64>,
+    /// The last request before the client learned of the last failure.
+    pub(crate) failed_after: u64,
+    /// The last request before the worker or the command was killed.
+    pub(crate) killed_after: Option<u64>,
+    /// The last request before the next tick or the second sweep of a hosted target. What follows is partly meant to repeat.
+    pub(crate) recurs_after: Option<u64>,
+    /// Whether the sweeper of a hosted target asked for a person.
+    pub(crate) sweeper_alerted: bool,
+    /// Whether a sub-workflow failed while no caller waited for it.
+    pub(crate) has_detached_failure: bool,
+    /// Whether the client still waited at the end of a hold.
+    pub(crate) client_waited: bool,
+    /// Whether a late commit landed by its time limit, before a sweeper had looked for it.
+    pub(crate) landed_before_sweep: bool,
+    /// Whether the sweeper took up a failed job at once in any run of the drill. If so, it leaves other jobs alone on purpose.
+    pub(crate) is_sweeper_prompt: bool,
+    /// Whether a held call was still open after the command that the drill ran was killed.
+    pub(crate) survived_kill: bool,
+    /// The last request before the first try ended.
+    pub(crate) ended_after: u64,
+    /// Whether calls came, or were still open, after the first try and its processes had ended.
+    pub(crate) outlived_trigger: bool,
+    /// Whether the command's processes were still running at the end.
+    pub(crate) left_processes: bool,
+    /// Whether other runs were under way at the same time.
+    pub(crate) was_parallel: bool,
+    /// Whether a call came that may belong to this run or to another.
+    pub(crate) is_ambiguous: bool,
+    /// The requests that carry the number of another run, too.
+    pub(crate) shared_requests: Vec<u64>,
+    /// The ids of the rules that the drill has installed.
+    pub(crate) own_rules: Vec<String>,
+    pub(crate) failure: Option<RunFailure>,
+    /// How long the first try took.
+    pub(crate) took: Duration,
+    #[cfg_attr(test, serde(skip))]
+    pub(crate) began: Option<Instant>,
+    #[cfg_attr(test, serde(skip))]
+    pub(crate) ended: Option<Instant>,
+}
+
+/// One start of the workflow.
+#[derive(Clone, Debug)]
+#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
+pub(crate) struct Try {
+    pub(crate) reason: TryReason,
+    /// The last request before it.
+    pub(crate) after: u64,
+    pub(crate) end: Option<TriggerEnd>,
+    /// The last request before its end.
+    pub(crate) ended_after: Option<u64>,
+}
+
+impl Try {
+    fn is_running_at(&self, request: u64) -> bool {
+        self.after < request && self.ended_after.is_none_or(|last| request <= last)
+    }
+}
+
+/// Why the workflow was started.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
+pub(crate) enum TryReason {
+    /// The event arrived. In a concurrent scenario it does so twice.
+    First,
+    WhileHeld,
+    AfterError,
+    AfterSuccess,
+    Sweep,
+    NextTick,
+    /// A person pressed Retry on a failed execution.
+    ManualRetry,
+}
+
+/// What kept a run from its end.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
+pub(crate) enum RunFailure {
+    /// It was still busy after this time.
+    Timeout(Duration),
+    /// The worker could not be killed, or did not come back.
+    Worker(String),
+}
+
+impl Run {
+    /// Returns how the first try ended.
+    pub(crate) fn first_end(&self) -> Option<&TriggerEnd> {
+        self.tries.first()?.end.as_ref()
+    }
+
+    /// Returns the error that the sender of the event saw last, if it saw one.
+    pub(crate) fn final_error(&self) -> Option<&TriggerEnd> {
+        let is_redelivery = |one: &&Try| matches!(one.reason, TryReason::AfterError | TryReason::AfterSuccess);
+        let last = self.tries.iter().rfind(is_redelivery).map(|one| one.reason);
+        let wanted = self
+            .tries
+            .iter()
+            .filter(|one| one.reason == last.unwrap_or(TryReason::First));
+        wanted
+            .filter_map(|one| one.end.as_ref())
+            .find(|end| end.kind != EndKind::Success)
+    }
+
+    pub(crate) fn has_try(&self, reason: TryReason) -> bool {
+        self.tries.iter().any(|one| one.reason == reason)
+    }
+
+    /// Returns why the try was started that sent a request.
+    pub(crate) fn reason_of(&self, request: u64) -> TryReason {
+        let started = || self.tries.iter().filter(|one| one.after < request);
+        let running = || started().filter(|one| one.is_running_at(request));
+        // Once the client of a held call has given up, a repeat may be its own retry. So the redelivery is not blamed without evidence.
+        let has_given_up = !self.failed.is_empty() && request > self.failed_after;
+        let is_likely = |one: &&Try| one.reason != TryReason::WhileHeld || !has_given_up;
+        let sender = running().rfind(is_likely).or(running().next_back());
+        let sender = sender.or(started().rfind(is_likely));
+        sender.map_or(TryReason::First, |one| one.reason)
+    }
+
+    /// Returns whether a request carries the number of this run and of no other, so that it cannot belong to another event.
+    pub(crate) fn owns(&self, request: &Request) -> bool {
+        request.mentions(&self.id) && !self.shared_requests.contains(&request.id)
+    }
+
+    /// Returns whether the sweeper wrote, or tried to, after a call of this run had failed. That may be the sweep of another run.
+    pub(crate) fn has_swept_after_failure(&self) -> bool {
+        let is_during_delivery = |request: u64| {
+            let mut deliveries = self.tries.iter().filter(|one| one.reason != TryReason::Sweep);
+            deliveries.any(|one| one.is_running_at(request))
+        };
+        let mut later = self.requests.iter().filter(|request| request.id > self.failed_after);
+        !self.failed.is_empty() && later.any(|request| request.is_work() && !is_during_delivery(request.id))
+    }
+
+    /// Returns whether the try ended with an error during which a request arrived.
+    pub(crate) fn has_failed_at(&self, request: u64) -> bool {
+        let end = self
+            .tries
+            .iter()
+            .rfind(|one| one.after < request)
+            .and_then(|one| one.end.as_ref());
+        end.is_some_and(|end| end.kind != EndKind::Success)
+    }
+
+    /// Returns how often the job had been started when a request arrived, as far as the drill can see.
+    pub(crate) fn try_number(&self, request: u64) -> usize {
+        let starts = self.tries.iter().map(|one| one.after).chain(self.killed_after);
+        starts.filter(|after| *after < request).count()
+    }
+
+    /// Returns the run with only its recurring requests, or with only the others.
+    pub(crate) fn part(&self, is_recurring: bool) -> Self {
+        let mut part = self.clone();
+        part.requests.retain(|request| self.recurs(request) == is_recurring);
+        part
+    }
+
+    pub(crate) fn recurs(&self, request: &Request) -> bool {
+        self.recurs_after.is_some_and(|last| request.id > last)
+    }
+
+    /// Returns the number of requests that created or changed something.
+    pub(crate) fn writes(&self) -> usize {
+        self.requests.iter().filter(|request| request.wrote()).count()
+    }
+
+    /// Returns the requests that show their run: by its number, or by the id of something that such a request created.
+    pub(crate) fn marked(&self) -> Vec<u64> {
+        let mut marks = vec![self.id.as_str()];
+        let mut marked = Vec::new();
+        for request in &self.requests {
+            if marks.iter().any(|mark| request.mentions(mark)) {
+                marked.push(request.id);
+                marks.extend(created_ids(request));
+            }
+        }
+        marked
+    }
+}
+
+/// Iterates over the ids of what a request created, if they are too long to occur by chance.
+pub(crate) fn created_ids(request: &Request) -> impl Iterator<Item = &str> {
+    let created = request.summary.changes.iter().filter(|change| {
+        let is_word = change.id.chars().all(is_id_character);
+        change.action == crate::ledger::summary::Action::Created && change.id.len() >= 12 && is_word
+    });
+    created.map(|change| change.id.as_str())
+}
+
+pub(crate) fn is_id_character(c: char) -> bool {
+    c.is_ascii_alphanumeric() || c == '_' || c == '-'
+}

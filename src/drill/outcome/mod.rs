@@ -1,0 +1,338 @@
+//! The result of a drill. Every output renders this, and so shows the same verdict.
+
+mod call_names;
+mod closing;
+pub(crate) mod model;
+mod names;
+pub(crate) mod network;
+mod omissions;
+mod reruns;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use time::OffsetDateTime;
+use time::macros::format_description;
+
+use self::call_names::MAX_SINGLE_CALLS;
+pub(crate) use self::call_names::{call_names, tell_apart};
+pub(crate) use self::names::CallName;
+pub(crate) use self::network::{DirectConnections, blocked_note};
+use super::observed::{NodeAdvice, Repeat, Run, TryReason};
+use super::options::DrillOptions;
+use super::scenario::ScenarioName;
+use super::target::{TargetSummary, TargetTraits};
+use super::verdict::{Baseline, Doubt, Duplicate, ScenarioResult, Verdict, judge_baseline};
+
+/// The result of a drill, also of one that is under way.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct DrillOutcome {
+    /// What people call one event, such as `order`.
+    pub(crate) event: String,
+    pub(crate) baseline: Arc<Baseline>,
+    /// The names of the baseline's calls.
+    pub(crate) names: Vec<CallName>,
+    /// The results by call and scenario. The baseline has one only if something is wrong with it.
+    pub(crate) results: Vec<ScenarioResult>,
+    /// The results whose scenario was run again.
+    pub(crate) superseded: Vec<ScenarioResult>,
+    /// The runs without a fault that followed the scenarios, the latest last.
+    pub(crate) closing_runs: Vec<ScenarioResult>,
+    /// The scenarios that were planned and have not run.
+    pub(crate) pending: Vec<ScenarioName>,
+    /// The scenarios whose event did not get through, because of what an earlier one had left behind.
+    pub(crate) blocked: Vec<ScenarioName>,
+    /// What was left out, each with the reason.
+    pub(crate) omitted: Vec<(String, String)>,
+    /// What the verdict takes for granted about a model that calls tools.
+    pub(crate) model_assumptions: Vec<String>,
+    /// A doubt about the drill as a whole.
+    pub(crate) doubt: Option<Doubt>,
+    /// Whether the user has left no scenario out.
+    pub(crate) is_whole: bool,
+    /// Whether a run side by side with others ended differently than alone.
+    pub(crate) shares_state: bool,
+    /// The scenarios whose first run seemed to have a duplicate, because a call of another run counted for it.
+    pub(crate) miscounted: Vec<ScenarioName>,
+    /// The addresses for which a TLS handshake failed only after the baseline.
+    pub(crate) failed_handshakes: Vec<String>,
+    pub(crate) fails_on_lost: bool,
+    /// How long the drill watched for late calls. None if nothing could call once the command's processes had ended.
+    pub(crate) quiet: Option<Duration>,
+    pub(crate) hold_limit: Duration,
+    /// The arguments that name the server and the workflow, to repeat a scenario.
+    pub(crate) arguments: String,
+    /// The flags that choose the scenarios and how many run at once, to repeat the whole drill.
+    pub(crate) selection: String,
+    /// The number of calls that were left out because others made them.
+    pub(crate) others: usize,
+    pub(crate) direct: DirectConnections,
+    pub(crate) date: String,
+    pub(crate) target: TargetTraits,
+    pub(crate) target_summary: TargetSummary,
+    /// What the target's nodes say about the example of each finding.
+    pub(crate) node_advice: BTreeMap<Repeat, NodeAdvice>,
+    /// The scenarios that had a duplicate and do not count for the verdict.
+    pub(crate) warnings: Vec<ScenarioResult>,
+    /// The nodes that write and that no drill of their trigger has reached.
+    pub(crate) unreached: Vec<String>,
+    /// The command that repairs its duplicates, if there is one.
+    pub(crate) fix_command: String,
+}
+
+impl DrillOutcome {
+    pub(crate) fn new(
+        options: &DrillOptions,
+        baseline: Arc<Baseline>,
+        pending: Vec<ScenarioName>,
+        mut omitted: Vec<(String, String)>,
+    ) -> Self {
+        omitted.extend(model::omission(options, &baseline));
+        let mut names = call_names(&baseline);
+        for (name, call) in names.iter_mut().zip(&baseline.calls) {
+            name.nodes.clone_from(&call.origin.nodes);
+        }
+        tell_apart(&baseline, &mut names);
+        let mut outcome = Self {
+            event: options.traits().event_name.clone(),
+            direct: DirectConnections::of(options, baseline.is_async),
+            model_assumptions: model::assumptions(options, &baseline),
+            baseline,
+            names,
+            pending,
+            omitted,
+            is_whole: options.only.is_empty() && options.skip.is_empty(),
+            fails_on_lost: options.fails_on_lost,
+            hold_limit: options.hold_limit,
+            arguments: options.command_line(),
+            selection: options.selection(),
+            date: today(),
+            target: options.traits().clone(),
+            ..Self::default()
+        };
+        outcome.judge_again(|_| {});
+        outcome
+    }
+
+    /// Makes the outcome of a drill that could not run, so that no earlier report stays in its place.
+    pub(crate) fn of_error(options: &DrillOptions, text: &str) -> Self {
+        Self {
+            arguments: options.command_line(),
+            direct: DirectConnections::of(options, false),
+            ..Self::of_failure(text)
+        }
+    }
+
+    /// Does the same for a workflow that did not get as far as having settings.
+    pub(crate) fn of_failure(text: &str) -> Self {
+        let mut outcome = Self {
+            event: "event".to_owned(),
+            doubt: Some(Doubt::Error(text.to_owned())),
+            date: today(),
+            ..Self::default()
+        };
+        outcome.judge_again(|_| {});
+        outcome
+    }
+
+    /// Returns why the drill could not run.
+    pub(crate) fn error(&self) -> Option<&str> {
+        match &self.doubt {
+            Some(Doubt::Error(text)) => Some(text),
+            _ => None,
+        }
+    }
+
+    /// Makes the drill inconclusive, unless it has a duplicate or an earlier doubt.
+    pub(crate) fn add_doubt(&mut self, doubt: Doubt) {
+        self.doubt.get_or_insert(doubt);
+        self.judge_again(|_| {});
+    }
+
+    /// Returns whether a sweeper wrote anything in any run, or tried to claim a job.
+    pub(crate) fn has_swept(&self) -> bool {
+        let has_swept = |run: &Run| {
+            let mut writes = run.requests.iter().filter(|request| request.wrote());
+            writes.any(|request| run.reason_of(request.id) == TryReason::Sweep)
+        };
+        self.target_summary.has_sweeper_claimed
+            || has_swept(&self.baseline.run)
+            || self.results.iter().any(|result| has_swept(&result.run))
+    }
+
+    /// Adds a result, in place of an earlier one of its scenario.
+    pub(crate) fn add(&mut self, result: ScenarioResult) {
+        self.pending.retain(|name| *name != result.name);
+        let earlier = self.results.extract_if(.., |known| known.name == result.name);
+        self.superseded.extend(earlier);
+        self.results.push(result);
+        let place = |name: ScenarioName| {
+            (
+                name != ScenarioName::BASELINE,
+                name.call.unwrap_or(usize::MAX),
+                name.scenario.rank(),
+            )
+        };
+        self.results.sort_by_key(|result| place(result.name));
+    }
+
+    /// Judges all runs again, after `update` has brought each up to date.
+    pub(crate) fn judge_again(&mut self, update: impl Fn(&mut Run)) {
+        self.results.retain(|result| result.name != ScenarioName::BASELINE);
+        let (mut is_sweeper_prompt, baseline) = (false, Arc::clone(&self.baseline));
+        for result in self.all_runs_mut() {
+            update(&mut result.run);
+            is_sweeper_prompt |= result.run.has_swept_after_failure();
+        }
+        for result in self.all_runs_mut() {
+            result.run.is_sweeper_prompt = is_sweeper_prompt;
+            result.judge_again(&baseline);
+        }
+        let runs: Vec<_> = self.results.iter().map(|result| &result.run).collect();
+        let mut result = ScenarioResult::judged(
+            ScenarioName::BASELINE,
+            judge_baseline(&baseline, &runs),
+            baseline.run.clone(),
+        );
+        let has_duplicate = |closing: &&ScenarioResult| {
+            let mut duplicates = closing.judgement.duplicates.iter();
+            duplicates.any(|duplicate| duplicate.call.is_some() && closing.owns(duplicate))
+        };
+        if result.verdict() != Verdict::Duplicate
+            && let Some(closing) = self.closing_runs.iter().find(has_duplicate)
+        {
+            result = closing.clone();
+            result.is_unsteady = true;
+        }
+        result.is_confirmed = true;
+        result.judgement.doubt = self.doubt.clone().or(result.judgement.doubt.take());
+        if result.verdict() != Verdict::Safe {
+            self.add(result);
+        }
+    }
+
+    fn all_runs_mut(&mut self) -> impl Iterator<Item = &mut ScenarioResult> {
+        let earlier = self.superseded.iter_mut().chain(&mut self.closing_runs);
+        self.results.iter_mut().chain(earlier)
+    }
+
+    /// Sets the results aside, so that all scenarios are pending.
+    pub(crate) fn begin_again(&mut self) {
+        for result in self
+            .results
+            .extract_if(.., |result| result.name != ScenarioName::BASELINE)
+        {
+            self.pending.push(result.name);
+            self.superseded.push(result);
+        }
+    }
+
+    /// Iterates over the nodes that make its calls.
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = String> {
+        self.names
+            .iter()
+            .flat_map(|call| &call.nodes)
+            .map(|node| node.name.clone())
+    }
+
+    pub(crate) fn result(&self, name: ScenarioName) -> Option<&ScenarioResult> {
+        self.results.iter().find(|result| result.name == name)
+    }
+
+    pub(crate) fn verdict(&self) -> Verdict {
+        let unfinished = (!self.pending.is_empty()).then_some(Verdict::Inconclusive);
+        let verdicts = self.results.iter().map(ScenarioResult::verdict).chain(unfinished);
+        verdicts.min().unwrap_or(Verdict::Safe)
+    }
+
+    /// Returns whether a verdict makes the drill exit with 1.
+    pub(crate) fn is_failure(&self, verdict: Verdict) -> bool {
+        verdict == Verdict::Duplicate || (verdict == Verdict::Lost && self.fails_on_lost)
+    }
+
+    /// Returns the number of calls, of scenarios that have run, and of those that have not.
+    pub(crate) fn progress(&self) -> (usize, usize, usize) {
+        let done = self
+            .results
+            .iter()
+            .filter(|result| result.name != ScenarioName::BASELINE);
+        (self.names.len(), done.count(), self.pending.len())
+    }
+
+    /// Returns the number of scenarios whose fault happened as they say.
+    pub(crate) fn tried(&self) -> usize {
+        let results = self
+            .results
+            .iter()
+            .filter(|result| result.name != ScenarioName::BASELINE);
+        results
+            .filter(|result| result.run.fired && result.untried().is_none())
+            .count()
+    }
+
+    /// Returns whether the result of a scenario depends on the other scenarios.
+    pub(crate) fn needs_whole_drill(&self, name: ScenarioName) -> bool {
+        let is_of_closing_run = |result: &ScenarioResult| {
+            let has_late_doubt = matches!(self.doubt, Some(Doubt::Varies(_) | Doubt::Aborted(_)));
+            name == ScenarioName::BASELINE && (result.is_unsteady || has_late_doubt)
+        };
+        self.result(name)
+            .is_some_and(|result| result.is_race || result.blockage.is_some() || is_of_closing_run(result))
+    }
+
+    /// Returns the command that repeats the result of a scenario.
+    pub(crate) fn repeat(&self, name: ScenarioName) -> String {
+        match self.arguments.as_str() {
+            "" => String::new(),
+            arguments if self.needs_whole_drill(name) => format!("ackdrop drill {}{arguments}", self.selection),
+            arguments => format!("ackdrop drill --only {name} {arguments}"),
+        }
+    }
+
+    /// Returns what happens in a scenario, to follow "When".
+    pub(crate) fn story(&self, name: ScenarioName) -> String {
+        let call = name.call.and_then(|call| self.names.get(call)).map(CallName::phrase);
+        name.scenario
+            .story
+            .replace("{event}", &self.event)
+            .replace("{call}", &call.unwrap_or_default())
+    }
+
+    /// Returns the call that stands for another in a finding: the first of its node, operation and kind of effect, or of its group.
+    pub(crate) fn first_like(&self, call: usize) -> usize {
+        let (calls, node) = (&self.baseline.calls, self.names[call].node());
+        let is_same = |other: &usize| {
+            let [own, theirs] = [call, *other].map(|call| &self.baseline.main_effect(call).class);
+            node.is_some()
+                && self.names[*other].node() == node
+                && calls[*other].request.is_like(&calls[call].request)
+                && own == theirs
+        };
+        (0..=call).find(is_same).unwrap_or(calls[call].group)
+    }
+
+    /// Names what exists too often.
+    pub(crate) fn name_of(&self, result: &ScenarioResult, duplicate: &Duplicate) -> CallName {
+        let baseline = &self.baseline;
+        let Some(call) = duplicate
+            .call
+            .filter(|call| baseline.main_effect(*call).class == duplicate.first.class)
+        else {
+            return CallName::of_effect(&duplicate.first, &result.run.id);
+        };
+        let has_own_name =
+            self.names[call].nodes.is_empty() && baseline.group(baseline.calls[call].group).count() <= MAX_SINGLE_CALLS;
+        self.names[if has_own_name { call } else { self.first_like(call) }].clone()
+    }
+
+    /// Returns whether advice may name the settings of n8n: the calls say that they come from it, or the drill runs it.
+    pub(crate) fn is_n8n(&self) -> bool {
+        self.target.runtime.is_some() || self.baseline.run.requests.iter().any(|request| request.from_n8n)
+    }
+}
+
+pub(crate) fn today() -> String {
+    let date = format_description!("[day padding:none] [month repr:long] [year]");
+    OffsetDateTime::now_utc().format(date).unwrap_or_default()
+}

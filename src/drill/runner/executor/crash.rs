@@ -1,0 +1,116 @@
+//! Kills what runs the workflow in the middle of a call, and starts it again.
+
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use http::Method;
+use tokio::time::{Instant, sleep};
+
+use super::{CAREFUL_QUIET, Execution, Interruption, POLL, SHORT_QUIET, execute, worker_failure};
+use crate::drill::error::DrillError;
+use crate::drill::observed::Run;
+use crate::drill::runner::session::{Pace, Session};
+use crate::drill::scenario::ScenarioName;
+use crate::drill::target::ProcessTree;
+
+/// How long the connection of a killed process may stay open.
+const KILL_LIMIT: Duration = Duration::from_secs(3);
+/// How long a restarted worker may take until it does a job.
+const RESTART_LIMIT: Duration = Duration::from_secs(60);
+
+impl Execution<'_> {
+    /// Kills the worker, or else the command, while a request is held. Starts the worker again.
+    pub(super) async fn kill(&mut self, request: u64) -> Result<(), Interruption> {
+        let Session {
+            options,
+            recorder,
+            worker,
+            ..
+        } = self.session;
+        self.run.killed_after = Some(recorder.lock().last_id());
+        match &options.worker {
+            Some(commands) => commands.kill().await.map_err(worker_failure)?,
+            None if options.traits().is_hosted() => options.target.kill(),
+            None => self.trees.iter().for_each(ProcessTree::kill),
+        }
+        let is_caller_killed = options.kills_worker(self.name) || options.is_self_contained();
+        let limit = if is_caller_killed { KILL_LIMIT } else { CAREFUL_QUIET };
+        let killed = Instant::now();
+        while recorder.lock().is_held(request) && killed.elapsed() < limit {
+            sleep(POLL / 5).await;
+        }
+        // On a busy machine the events may lag.
+        let (_, holds) = options.client.json(Method::GET, "/_holds", None).await?;
+        self.run.survived_kill = holds["holds"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .any(|hold| hold["attempt"] == request);
+        if !self.run.survived_kill {
+            self.faults.note_failure(&mut self.run, request);
+        }
+        self.faults.release_all("answer").await?;
+        self.faults.disarm().await?;
+        let commands = match &options.worker {
+            Some(commands) => commands,
+            None if options.traits().is_hosted() => return self.restart().await,
+            None => return Ok(()),
+        };
+        if self.run.survived_kill {
+            let text = "The worker still waited for its response after the command of --worker-kill.";
+            return Err(worker_failure(text.to_owned()));
+        }
+        worker
+            .start(commands, &options.worker_env, options.firewall.as_ref())
+            .map_err(worker_failure)?;
+        if self.baseline.is_async && self.baseline.is_marked {
+            self.wait_for_worker().await?;
+        }
+        recorder.lock().touch(self.index);
+        Ok(())
+    }
+
+    /// Starts a hosted target again after it was killed.
+    async fn restart(&mut self) -> Result<(), Interruption> {
+        while let Some((index, end)) = self.running.next().await {
+            self.note_end(index, end).await?;
+        }
+        let begun = Instant::now();
+        let options = self.session.options;
+        let restarted = options.stop.run_until_cancelled(options.target.restart()).await;
+        self.deadline += begun.elapsed();
+        Ok(restarted.ok_or(Interruption::Error(DrillError::Stopped))??)
+    }
+
+    /// Waits until the restarted worker does the job of a new event. Listening is not enough: a server may do so long before it works.
+    pub(super) async fn wait_for_worker(&mut self) -> Result<(), Interruption> {
+        let Session { options, recorder, .. } = self.session;
+        let (begun, limit) = (Instant::now(), RESTART_LIMIT.min(options.timeout));
+        let pace = Pace {
+            is_patient: false,
+            ..self.pace
+        };
+        recorder.lock().set_active(self.index, false);
+        let result = loop {
+            match execute(self.session, self.baseline, ScenarioName::BASELINE, pace).await {
+                Err(error) => break Err(Interruption::Error(error)),
+                Ok(Run {
+                    failure: Some(failure), ..
+                }) => break Err(Interruption::Failure(failure)),
+                Ok(run) if run.writes() > 0 && run.final_error().is_none() => break Ok(()),
+                Ok(_) if begun.elapsed() < limit => sleep(SHORT_QUIET).await,
+                Ok(_) => {
+                    let text = format!(
+                        "The worker did no job within {} s after it was killed.",
+                        limit.as_secs()
+                    );
+                    break Err(worker_failure(text));
+                }
+            }
+        };
+        recorder.lock().set_active(self.index, true);
+        recorder.lock().touch(self.index);
+        self.deadline += begun.elapsed();
+        result
+    }
+}

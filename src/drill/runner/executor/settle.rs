@@ -1,0 +1,146 @@
+//! Waits until a run has nothing more to do, and applies its fault meanwhile.
+
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use tokio::time::{Instant, sleep};
+
+use super::{CAREFUL_QUIET, Execution, Interruption, POLL, SHORT_QUIET, worker_failure};
+use crate::client::ClientError;
+use crate::drill::error::DrillError;
+use crate::drill::observed::{RunFailure, TriggerEnd, TryReason};
+use crate::drill::runner::faulting::Demand;
+use crate::drill::runner::session::{Pace, Session};
+use crate::drill::target::ProcessTree;
+use crate::drill::verdict::{Doubt, judge};
+use crate::ledger::summary::Transport;
+
+impl Execution<'_> {
+    /// Applies the fault and waits until every try and every call has ended, and nothing has come for a while.
+    pub(super) async fn settle(&mut self, is_last: bool) -> Result<(), Interruption> {
+        let Session {
+            options,
+            recorder,
+            worker,
+            ..
+        } = self.session;
+        let mut changed = recorder.subscribe();
+        loop {
+            match self.faults.step(&mut self.run, self.running.len()).await? {
+                Some(Demand::Kill(request)) => self.kill(request).await?,
+                Some(Demand::Redeliver) => self.start(TryReason::WhileHeld),
+                None => {}
+            }
+            worker.check().map_err(worker_failure)?;
+            if self.running.is_empty() && self.is_settled(is_last).await? {
+                recorder.catch_up().await?;
+                if self.is_settled(is_last).await? {
+                    return Ok(());
+                }
+            }
+            if Instant::now() >= self.deadline {
+                return Err(Interruption::Failure(RunFailure::Timeout(options.timeout)));
+            }
+            // Once the tries have ended, each look costs a scan of the processes.
+            let follows_events = !self.running.is_empty() || self.trees.is_empty();
+            tokio::select! {
+                biased;
+                () = options.stop.cancelled() => return Err(Interruption::Error(DrillError::Stopped)),
+                Some((index, end)) = self.running.next() => self.note_end(index, end).await?,
+                _ = changed.changed(), if follows_events => {}
+                () = sleep(POLL) => {}
+            }
+        }
+    }
+
+    pub(super) async fn note_end(&mut self, index: usize, end: TriggerEnd) -> Result<(), ClientError> {
+        let took = self.begun.elapsed();
+        self.session.recorder.catch_up().await?;
+        let mut record = self.session.recorder.lock();
+        if index == 0 {
+            (self.run.ended_after, self.run.took) = (record.last_id(), took);
+        }
+        record.touch(self.index);
+        self.run.tries[index].end = Some(end);
+        self.run.tries[index].ended_after = Some(record.last_id());
+        Ok(())
+    }
+
+    /// Returns whether nothing more is expected, now that the tries have ended.
+    async fn is_settled(&mut self, is_last: bool) -> Result<bool, Interruption> {
+        let is_hosted = self.session.options.traits().is_hosted();
+        if is_hosted {
+            let Some(notes) = self.session.options.target.idle().await? else {
+                return Ok(false);
+            };
+            self.notes = notes;
+            self.session.recorder.catch_up().await?;
+        }
+        let had_processes = !self.trees.is_empty();
+        self.trees.retain(ProcessTree::is_running);
+        let has_processes = !self.trees.is_empty();
+        if had_processes && !has_processes {
+            self.session.recorder.catch_up().await?;
+        }
+        let record = self.session.recorder.lock();
+        // A transaction may stay open as long as its connection.
+        let is_open = record.requests(self.index).any(|request| {
+            let is_idle = request.summary.transport == Transport::Sql && !record.is_held(request.id);
+            !(request.is_closed() || is_idle || self.faults.is_parked(request.id))
+        });
+        if self.boundary.is_none() && !has_processes {
+            self.boundary = Some(record.last_id());
+            self.run.outlived_trigger = is_open && !is_hosted;
+        }
+        let (own_event, any_event) = (record.last_event(self.index), record.last_activity());
+        record.fill(&mut self.run);
+        drop(record);
+        // Processes that ended in the baseline may sleep before a retry here.
+        let is_known = !self.baseline.calls.is_empty();
+        if is_open || (has_processes && is_known && !self.baseline.run.left_processes) {
+            return Ok(false);
+        }
+        let wait = match self.known_wait {
+            _ if self.session.options.is_self_contained() && !has_processes => Duration::ZERO,
+            _ if is_hosted && !self.session.may_call_late() && !has_processes => Duration::ZERO,
+            Some((at, was_last, wait)) if (at, was_last) == (own_event, is_last) => wait,
+            _ => self.quiet_time(is_last, has_processes),
+        };
+        self.known_wait = Some((own_event, is_last, wait));
+        // Behind a queue, a job may wait for a worker that another run keeps busy.
+        let may_be_queued = self.baseline.is_async && wait == self.pace.quiet && Instant::now() + wait < self.deadline;
+        let since = if may_be_queued && self.run.was_parallel {
+            any_event
+        } else {
+            own_event
+        };
+        Ok(since.elapsed() >= wait)
+    }
+
+    /// Returns how long nothing must come.
+    fn quiet_time(&self, is_last: bool, has_processes: bool) -> Duration {
+        let (baseline, Pace { quiet, is_patient, .. }) = (self.baseline, self.pace);
+        if self.run.first_end().is_some_and(TriggerEnd::is_unreachable) && self.run.requests.is_empty() {
+            return Duration::ZERO;
+        }
+        if baseline.calls.is_empty() {
+            let seems_done = self.session.options.traits().is_command() && self.run.writes() > 0 && !has_processes;
+            return if seems_done && !is_patient {
+                CAREFUL_QUIET.min(quiet)
+            } else {
+                quiet
+            };
+        }
+        let short = if baseline.is_marked { SHORT_QUIET } else { CAREFUL_QUIET }.min(quiet);
+        if !(baseline.is_async || has_processes || (is_patient && is_last)) {
+            return short;
+        }
+        let judgement = judge(baseline, self.name, &self.run);
+        let is_expected = matches!(judgement.doubt, Some(Doubt::JobNotRetried | Doubt::NotFired))
+            || !judgement.missing.is_empty()
+            || self.faults.is_in_outage(&self.run);
+        let is_done = !judgement.duplicates.is_empty() && !is_expected && baseline.is_marked;
+        let may_call_late = is_expected || (is_patient && is_last) || (baseline.is_async && !baseline.is_marked);
+        if may_call_late && !is_done { quiet } else { short }
+    }
+}

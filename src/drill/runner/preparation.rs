@@ -1,0 +1,255 @@
+//! The runs without faults, and the reasons why a workflow cannot be drilled.
+
+use std::time::Duration;
+
+use http::Method;
+use tokio::time::{Instant, sleep};
+
+use super::executor::execute;
+use super::session::{Pace, Session};
+use crate::client::ClientError;
+use crate::drill::assumption::{Assumed, Assumption};
+use crate::drill::error::DrillError;
+use crate::drill::observed::{EndKind, Request, Run, RunFailure, TriggerEnd};
+use crate::drill::options::DrillOptions;
+use crate::drill::outcome::model;
+use crate::drill::scenario::ScenarioName;
+use crate::drill::verdict::{Baseline, Doubt, Neighbours, disturbance, unmodelled};
+use crate::ledger::summary::{Action, Category};
+
+/// How long a call is held to see whether the trigger ends without it.
+const ASYNC_CHECK: Duration = Duration::from_secs(1);
+
+/// Runs the workflow until two runs agree, at most four times. Also returns a doubt that the runs raise.
+pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Baseline, Option<Doubt>), DrillError> {
+    let options = session.options;
+    session.recorder.lock().neighbours = None;
+    let mut first = fault_free(session, &Baseline::default(), pace).await?;
+    let provisional = Baseline::new(first.clone(), &first, &options.assumptions);
+    if provisional.calls.is_empty() {
+        return Err(explained(DrillError::Workflow(no_call(options, &first).await?), &first));
+    }
+    let assumptions = assumptions(options, &provisional);
+    let mut retries = 0..2;
+    let (mut baseline, doubt) = loop {
+        let begun = Instant::now();
+        let mut second = fault_free(session, &provisional, pace).await?;
+        session.recorder.lock().fill(&mut first);
+        let neighbours = match options.is_private {
+            true => Neighbours::default(),
+            false => remove_neighbours(session, [&mut first, &mut second], begun.elapsed()).await?,
+        };
+        let doubt = [&first, &second]
+            .into_iter()
+            .find_map(|run| disturbance(ScenarioName::BASELINE, run));
+        #[cfg(test)]
+        crate::drill::tests::recording::note_baseline(&first, &second);
+        let baseline = Baseline::new(first, &second, &assumptions);
+        let is_last = (baseline.unsteady.is_empty() && doubt.is_none()) || retries.next().is_none();
+        // Only a record may be made once and for all, as a product is.
+        let mut first_only = baseline.unsteady.iter().filter(|(_, in_first)| *in_first);
+        let is_known = first_only.any(|(effect, _)| {
+            let is_own = options.is_private || effect.request.mentions(&baseline.run.id);
+            !options.traits().names_run || (is_own && effect.change.category < Category::Record)
+        });
+        if second.writes() == 0
+            || (is_known && doubt.is_none() && retries.start == 1 && !is_flaky(session, &baseline, pace).await?)
+        {
+            return Err(explained(DrillError::KnownEvent(knows_its_event(options)), &second));
+        }
+        if is_last {
+            session.recorder.lock().neighbours = Some(neighbours);
+            break (baseline, doubt);
+        }
+        first = second;
+    };
+    if baseline.calls.is_empty() {
+        return Err(DrillError::KnownEvent(knows_its_event(options)));
+    }
+    model::check_baseline(options, &baseline).map_err(|error| explained(error, &baseline.run))?;
+    complete_baseline(options, &mut baseline);
+    if !baseline.is_async && !options.is_self_contained() && !options.traits().is_hosted() {
+        baseline.is_async = ends_early(session, &baseline, pace).await?;
+    }
+    Ok((baseline, doubt.map(Doubt::Disturbed)))
+}
+
+/// Adds to a baseline what the settings and the target say about it.
+pub(crate) fn complete_baseline(options: &DrillOptions, baseline: &mut Baseline) {
+    let target = options.traits();
+    baseline.is_marked &= model::prompts_show_run(&baseline.run);
+    baseline.has_named_sweeper = options.sweep.is_some();
+    baseline.may_delay_retries = baseline.has_named_sweeper || (target.is_hosted() && target.may_read_clock);
+    baseline.has_samples = target.has_samples;
+    for call in &mut baseline.calls {
+        call.origin = options.target.origin(&call.request);
+    }
+}
+
+/// Removes the calls of others from two runs, of which the second took `length`. If a call may be a steady neighbour's, two pauses show it.
+async fn remove_neighbours(
+    session: &Session<'_>,
+    [first, second]: [&mut Run; 2],
+    length: Duration,
+) -> Result<Neighbours, DrillError> {
+    let mut neighbours = Neighbours::remove_from([first, second]);
+    if neighbours.maybe_steady(second).is_empty() {
+        return Ok(neighbours);
+    }
+    let (mut pauses, mut last) = ([Vec::new(), Vec::new()], second.clone());
+    for pause in &mut pauses {
+        let after = session.recorder.lock().last_id();
+        let slept = session.options.stop.run_until_cancelled(sleep(length)).await;
+        slept.ok_or(DrillError::Stopped)?;
+        session.recorder.catch_up().await?;
+        // What comes while no run is under way is kept with the last one.
+        session.recorder.lock().fill(&mut last);
+        pause.extend(last.requests.iter().filter(|request| request.id > after).cloned());
+    }
+    neighbours.learn_steady(second, &pauses);
+    neighbours.remove(first);
+    neighbours.remove(second);
+    Ok(neighbours)
+}
+
+/// Returns the user's assumptions, and what the target's nodes say about their calls to services without a mock.
+pub(crate) fn assumptions(options: &DrillOptions, baseline: &Baseline) -> Vec<Assumption> {
+    let mut of_nodes = reads_of_tools(options, &baseline.run);
+    for call in &baseline.calls {
+        let summary = &call.request.summary;
+        if baseline.expected[call.main].effect.adds_up()
+            && !summary.modelled
+            && let Some(kind) = options.target.origin(&call.request).assumed
+        {
+            of_nodes.push(Assumption {
+                kind,
+                pattern: without_ids(&summary.endpoint),
+            });
+        }
+    }
+    of_nodes.sort_by_cached_key(ToString::to_string);
+    of_nodes.dedup();
+    [options.assumptions.clone(), of_nodes].concat()
+}
+
+/// Declares the reads that are not modelled and that only tools make. The mocked model does the same whatever they find.
+fn reads_of_tools(options: &DrillOptions, run: &Run) -> Vec<Assumption> {
+    let is_for_model = |request: &Request| options.target.origin(request).is_for_model;
+    let mut reads = Vec::new();
+    for request in &run.requests {
+        let endpoint = &request.summary.endpoint;
+        if request.unmodelled.is_empty() || !endpoint.starts_with("GET ") || !is_for_model(request) {
+            continue;
+        }
+        let read = Assumption {
+            kind: Assumed::ReadOnly,
+            pattern: without_ids(endpoint),
+        };
+        let mut covered = run.requests.iter().filter(|other| read.covers(&other.summary.endpoint));
+        if covered.all(|other| !other.wrote() && is_for_model(other)) {
+            reads.push(read);
+        }
+    }
+    reads
+}
+
+fn without_ids(endpoint: &str) -> String {
+    let is_id = |at: usize, part: &str| at > 0 && part.matches(|c: char| c.is_ascii_digit()).count() > 2;
+    let parts = endpoint.split('/').enumerate();
+    let parts: Vec<_> = parts
+        .map(|(at, part)| if is_id(at, part) { "*" } else { part })
+        .collect();
+    parts.join("/")
+}
+
+/// Returns whether what the second run lacked comes back in a later one. If not, the workflow took its event for a known one.
+async fn is_flaky(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> Result<bool, DrillError> {
+    let created = |run: &Run| {
+        let changes = run.requests.iter().flat_map(|request| &request.summary.changes);
+        changes.filter(|change| change.action == Action::Created).count()
+    };
+    for _ in 0..3 {
+        let run = fault_free(session, baseline, pace).await?;
+        if run.writes() >= baseline.run.writes() && created(&run) >= created(&baseline.run) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Returns whether the trigger ends while the last call is held. A fast worker can be done before a slow trigger, and so hide its queue.
+async fn ends_early(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> Result<bool, DrillError> {
+    let name = ScenarioName::held(baseline.calls.len() - 1);
+    let pace = Pace {
+        hold_limit: ASYNC_CHECK
+            .max(baseline.run.took.min(ASYNC_CHECK * 3))
+            .min(pace.hold_limit),
+        is_patient: false,
+        ..pace
+    };
+    let run = execute(session, baseline, name, pace).await?;
+    Ok(run.outlived_trigger || (!run.fired && run.final_error().is_none() && baseline.unsteady.is_empty()))
+}
+
+async fn fault_free(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> Result<Run, DrillError> {
+    let run = execute(session, baseline, ScenarioName::BASELINE, pace).await?;
+    match (&run.failure, run.final_error()) {
+        (Some(RunFailure::Timeout(limit)), _) => Err(DrillError::Workflow(format!(
+            "the workflow was still busy after {} s; --timeout gives it longer. If others use this ackdrop, too, a scope of its own leaves them out (--scope)",
+            limit.as_secs()
+        ))),
+        (Some(RunFailure::Worker(text)), _) => Err(DrillError::Workflow(text.clone())),
+        (None, Some(end)) if end.kind == EndKind::NotStarted => Err(DrillError::NotStarted(end.text.clone())),
+        (None, Some(end)) => {
+            let text = format!(
+                "the workflow fails already without a fault, so there is nothing to compare with: {}",
+                end.text
+            );
+            Err(explained(DrillError::Workflow(text), &run))
+        }
+        (None, None) => Ok(run),
+    }
+}
+
+/// Adds to an error about a run what its mocks did not understand.
+fn explained(error: DrillError, run: &Run) -> DrillError {
+    match unmodelled::note(run) {
+        Some(note) => error.with_line(&note),
+        None => error,
+    }
+}
+
+/// Returns the reason why there may have been no call.
+async fn no_call(options: &DrillOptions, run: &Run) -> Result<String, ClientError> {
+    let addresses = options.client.json(Method::GET, "/_addresses", None).await?.1;
+    let smtp = addresses["smtp"].as_str().or_else(|| addresses["smtp"][0].as_str());
+    let remedy = match options.is_self_contained() {
+        _ if options.traits().uses_database => {
+            "Its first run has used up the work in your database, which the drill does not refill. Drill it together with the workflow that adds the rows.".to_owned()
+        }
+        _ if options.traits().is_hosted() => "Its writes did not run again, although they had before the drill.".to_owned(),
+        true => "It must use the variables that it gets, such as HTTPS_PROXY and SMTP_HOST. For a command that only enqueues a job, start ackdrop and the worker first.".to_owned(),
+        false => format!(
+            "Point it here: its mail server is {}, and HTTPS_PROXY is {}.\n`ackdrop env` prints all variables; start your program with them.\nIf its first call comes later than {} s after its response, let the drill wait longer (--quiet).",
+            smtp.unwrap_or("off"),
+            options.client.url,
+            options.quiet.as_secs_f32()
+        ),
+    };
+    let end = run.first_end().map_or("", TriggerEnd::summary);
+    Ok(format!(
+        "the workflow ran ({end}), but ackdrop saw nothing of it: no charge, no email, no other write.\n{remedy}"
+    ))
+}
+
+/// Returns a text on how to make each run an order of its own.
+fn knows_its_event(options: &DrillOptions) -> String {
+    let place = match (&options.traits().likely_field, options.traits().names_run) {
+        (Some(field), false) => format!("write {{run}} as its value: \"{field}\": \"{{run}}\""),
+        (None, false) => "write {run} in place of the number that names the order".to_owned(),
+        (_, true) => "{run} stands in another field than the one by which it knows an order".to_owned(),
+    };
+    format!(
+        "the second run did less than the first, because the workflow already knew its event. Each run must be a new order: {place}"
+    )
+}

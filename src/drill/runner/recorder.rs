@@ -1,0 +1,410 @@
+//! Follows the server's events, and assigns each request and each hold to its run.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use http::Method;
+use http_body_util::BodyExt as _;
+use hyper::body::Incoming;
+use serde_json::Value;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use crate::client::{ClientError, Decoder, SuiteClient};
+use crate::drill::observed::{Request, Run, created_ids, is_id_character};
+use crate::drill::verdict::Neighbours;
+use crate::ledger::Outcome;
+
+/// What is asked of each event. The summary has the content, so little of the bodies is needed.
+const VIEW: &str = "summary=true&body_bytes=512";
+
+/// The drill's own record of all requests, because the server's journal may forget.
+#[derive(Debug)]
+pub(crate) struct Recorder {
+    client: SuiteClient,
+    record: Mutex<Record>,
+    changed: watch::Sender<()>,
+}
+
+/// A request that one of the drill's rules holds.
+#[derive(Clone, Debug)]
+pub(crate) struct Hold {
+    pub(crate) id: String,
+    pub(crate) request: Arc<Request>,
+    /// Whether it belongs to the run that took it.
+    pub(crate) is_own: bool,
+}
+
+/// What is known so far. Runs are known by their index.
+#[derive(Debug, Default)]
+pub(crate) struct Record {
+    runs: Vec<RecordedRun>,
+    /// The requests by id, each with its run.
+    requests: BTreeMap<u64, (Option<usize>, Arc<Request>)>,
+    /// The ids of created objects, with the run and the request that created them. A name that several runs create shows none of them.
+    objects: HashMap<String, Option<(usize, u64)>>,
+    /// The open holds by id: the request, the rule, and whether a run has taken it.
+    holds: BTreeMap<String, (u64, String, bool)>,
+    /// The requests whose client disconnected during a hold.
+    abandoned: BTreeSet<u64>,
+    /// The ids of all rules that the drill has installed.
+    rules: Vec<String>,
+    /// What tells others' calls apart, once the baseline is known.
+    pub(crate) neighbours: Option<Neighbours>,
+    /// Whether somebody else may use the server.
+    is_shared: bool,
+    /// Whether a write has shown the number of its run.
+    is_marked: bool,
+    others: BTreeSet<u64>,
+    /// The requests that carry the numbers of several runs.
+    shared_requests: BTreeSet<u64>,
+    revision: u64,
+}
+
+#[derive(Debug)]
+struct RecordedRun {
+    id: String,
+    is_active: bool,
+    /// Whether it had no scenario. Later runs may use what such a run created.
+    is_baseline: bool,
+    was_parallel: bool,
+    is_ambiguous: bool,
+    requests: BTreeSet<u64>,
+    rules: Vec<String>,
+    last_event: Instant,
+}
+
+impl Recorder {
+    /// Begins to record from now on. The returned stream must be passed to [`follow`](Self::follow).
+    pub(crate) async fn open(client: &SuiteClient, is_shared: bool) -> Result<(Self, Incoming), ClientError> {
+        let (_, newest) = client.json(Method::GET, "/_events?order=newest&limit=1", None).await?;
+        let stream = client.stream(&format!("/_events/stream?{VIEW}")).await?;
+        let record = Record {
+            revision: newest["next"].as_u64().unwrap_or_default(),
+            is_shared,
+            ..Record::default()
+        };
+        let recorder = Self {
+            client: client.clone(),
+            record: Mutex::new(record),
+            changed: watch::Sender::default(),
+        };
+        Ok((recorder, stream))
+    }
+
+    /// Records events until the server ends the stream.
+    pub(crate) async fn follow(&self, mut stream: Incoming) -> ClientError {
+        let mut decoder = Decoder::default();
+        let why = loop {
+            let bytes = match stream.frame().await {
+                Some(Ok(frame)) => frame.into_data().unwrap_or_default(),
+                Some(Err(error)) => break error.to_string(),
+                None => break "the server has stopped".to_owned(),
+            };
+            let Ok(events) = decoder.ingest(&bytes) else {
+                break "an event without end".to_owned();
+            };
+            for event in events {
+                self.lock().enter(&serde_json::from_str(&event).unwrap_or_default());
+            }
+            self.changed.send_replace(());
+        };
+        self.client.not_a_suite(format!("its events broke off: {why}"))
+    }
+
+    /// Asks for what the stream has not brought yet.
+    pub(crate) async fn catch_up(&self) -> Result<(), ClientError> {
+        loop {
+            let path = format!("/_events?since={}&limit=1000&{VIEW}", self.lock().revision);
+            let (_, page) = self.client.json(Method::GET, &path, None).await?;
+            for event in page["events"].as_array().into_iter().flatten() {
+                self.lock().enter(event);
+            }
+            if page["has_more"] != true {
+                self.changed.send_replace(());
+                return Ok(());
+            }
+        }
+    }
+
+    pub(crate) fn subscribe(&self) -> watch::Receiver<()> {
+        self.changed.subscribe()
+    }
+
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Record> {
+        self.record.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Record {
+    /// Begins a run, and returns its index.
+    pub(crate) fn begin(&mut self, id: &str, is_baseline: bool) -> usize {
+        let mut was_parallel = false;
+        for run in self.runs.iter_mut().filter(|run| run.is_active) {
+            (run.was_parallel, was_parallel) = (true, true);
+        }
+        self.runs.push(RecordedRun {
+            id: id.to_owned(),
+            is_active: true,
+            is_baseline,
+            was_parallel,
+            is_ambiguous: false,
+            requests: BTreeSet::new(),
+            rules: Vec::new(),
+            last_event: Instant::now(),
+        });
+        self.runs.len() - 1
+    }
+
+    /// Sets whether a run is under way. Its marked calls count for it in any case.
+    pub(crate) fn set_active(&mut self, run: usize, is_active: bool) {
+        self.runs[run].is_active = is_active;
+    }
+
+    /// Restarts the time for which a run has been quiet.
+    pub(crate) fn touch(&mut self, run: usize) {
+        self.runs[run].last_event = Instant::now();
+    }
+
+    /// Returns when a run last had a call or an end, whichever is later.
+    pub(crate) fn last_call(&self) -> Instant {
+        self.runs
+            .iter()
+            .map(|run| run.last_event)
+            .max()
+            .unwrap_or_else(Instant::now)
+    }
+
+    /// Sets the rules whose holds a run decides.
+    pub(crate) fn set_rules(&mut self, run: usize, rules: Vec<String>) {
+        self.rules.extend(
+            rules
+                .iter()
+                .filter(|rule| !self.rules.contains(rule))
+                .cloned()
+                .collect::<Vec<_>>(),
+        );
+        self.runs[run].rules = rules;
+    }
+
+    /// Takes the new holds of a run's rules, except those that another run decides.
+    pub(crate) fn take_holds(&mut self, run: usize) -> Vec<Hold> {
+        let mut taken = Vec::new();
+        for (id, (request, rule, is_taken)) in &mut self.holds {
+            // The event of a hold may come before that of its request.
+            let known = self
+                .requests
+                .get(request)
+                .filter(|(_, request)| request.rules.contains(rule));
+            let Some((owner, request)) = known.filter(|_| !*is_taken && self.runs[run].rules.contains(rule)) else {
+                continue;
+            };
+            if owner.is_none_or(|owner| owner == run || !self.runs[owner].rules.contains(rule)) {
+                *is_taken = true;
+                let (id, request, is_own) = (id.clone(), Arc::clone(request), *owner == Some(run));
+                taken.push(Hold { id, request, is_own });
+            }
+        }
+        taken.sort_by_key(|hold| hold.request.id);
+        taken
+    }
+
+    pub(crate) fn is_held(&self, request: u64) -> bool {
+        self.holds.values().any(|(held, ..)| *held == request)
+    }
+
+    pub(crate) fn is_abandoned(&self, request: u64) -> bool {
+        self.abandoned.contains(&request)
+    }
+
+    /// Iterates over the requests of a run, in the order of their arrival.
+    pub(crate) fn requests(&self, run: usize) -> impl DoubleEndedIterator<Item = &Arc<Request>> {
+        self.runs[run].requests.iter().map(|id| &self.requests[id].1)
+    }
+
+    /// Returns the highest id so far.
+    pub(crate) fn last_id(&self) -> u64 {
+        self.requests.last_key_value().map_or(0, |(id, _)| *id)
+    }
+
+    pub(crate) fn last_event(&self, run: usize) -> Instant {
+        self.runs[run].last_event
+    }
+
+    /// Returns when any run was last busy. One whose call is held is busy now, and may keep a worker from the others.
+    pub(crate) fn last_activity(&self) -> Instant {
+        let is_holding = self.holds.values().any(|(.., is_taken)| *is_taken);
+        if is_holding { Instant::now() } else { self.last_call() }
+    }
+
+    /// Returns the number of calls that others made since the baseline.
+    pub(crate) fn others(&self) -> usize {
+        self.others.len()
+    }
+
+    pub(crate) fn has_ambiguous_run(&self) -> bool {
+        self.runs.iter().any(|run| run.is_ambiguous)
+    }
+
+    /// Brings a run up to date with all that was recorded for it.
+    pub(crate) fn fill(&self, run: &mut Run) {
+        let Some(index) = self.runs.iter().position(|known| known.id == run.id) else {
+            return;
+        };
+        run.requests = self.requests(index).cloned().collect();
+        run.was_parallel = self.runs[index].was_parallel;
+        run.is_ambiguous = self.runs[index].is_ambiguous;
+        let shared = self.runs[index].requests.intersection(&self.shared_requests);
+        run.shared_requests = shared.copied().collect();
+        run.own_rules.clone_from(&self.rules);
+    }
+
+    fn enter(&mut self, event: &Value) {
+        if let (Some(kind), Some(id)) = (event["event"].as_str(), event["id"].as_str()) {
+            let request = event["attempt"].as_u64().unwrap_or_default();
+            let rule = event["rule"].as_str().unwrap_or_default().to_owned();
+            match kind {
+                "hold" => _ = self.holds.insert(id.to_owned(), (request, rule, false)),
+                _ => _ = self.holds.remove(id),
+            }
+            if event["then"] == "left" {
+                self.abandoned.insert(request);
+            }
+            return;
+        }
+        // The stream may lag behind what was asked for since.
+        let Some(revision) = event["revision"].as_u64().filter(|revision| *revision > self.revision) else {
+            return;
+        };
+        self.revision = revision;
+        if let Some(request) = Request::read(event) {
+            self.add(Arc::new(request));
+        }
+    }
+
+    fn add(&mut self, request: Arc<Request>) {
+        let before = self.requests.get(&request.id).and_then(|(owner, _)| *owner);
+        let owner = self.owner(&request, before);
+        if let Some(before) = before {
+            self.runs[before].requests.remove(&request.id);
+        }
+        if let Some(run) = owner {
+            self.runs[run].requests.insert(request.id);
+            if self.runs[run].is_active || !self.runs[run].is_baseline {
+                for id in created_ids(&request) {
+                    let creator = self.objects.entry(id.to_owned()).or_insert(Some((run, request.id)));
+                    let is_only = creator.is_some_and(|(first, by)| first == run || by == request.id);
+                    *creator = is_only.then_some((run, request.id));
+                }
+            }
+        }
+        self.requests.insert(request.id, (owner, request));
+    }
+
+    /// Returns the run of a request: the one that it shows, or else the only one that is under way.
+    fn owner(&mut self, request: &Request, before: Option<usize>) -> Option<usize> {
+        let by_object = || {
+            let mut words = request.texts().flat_map(|text| text.split(|c| !is_id_character(c)));
+            let is_usable = |run: &usize| self.runs[*run].is_active || !self.runs[*run].is_baseline;
+            words.find_map(|word| Some((*self.objects.get(word)?)?.0).filter(is_usable))
+        };
+        let text = request.texts().collect::<Vec<_>>().join("\n");
+        let shown: Vec<_> = (0..self.runs.len())
+            .filter(|run| text.contains(&self.runs[*run].id))
+            .collect();
+        if let Some(run) = shown.last().copied().or_else(by_object) {
+            self.is_marked |= request.wrote();
+            self.others.remove(&request.id);
+            self.touch(run);
+            self.mark_ambiguous(&shown, request);
+            if shown.len() > 1 {
+                self.shared_requests.insert(request.id);
+            }
+            return Some(run);
+        }
+        let is_complete = request.outcome.is_some() || !request.rules.is_empty();
+        let is_idle = self.runs.iter().all(|run| !run.is_active);
+        if is_complete && is_idle && self.neighbours.as_mut().is_some_and(|others| others.learn(request)) {
+            self.disown_neighbours();
+        }
+        if is_complete && self.neighbours.as_ref().is_some_and(|others| others.sent(request)) {
+            self.others.insert(request.id);
+            return None;
+        }
+        let active: Vec<_> = (0..self.runs.len()).filter(|run| self.runs[*run].is_active).collect();
+        self.mark_ambiguous(&active, request);
+        let run = match active[..] {
+            [] => before.or(self.runs.len().checked_sub(1)),
+            [only] => before.or(Some(only)),
+            _ => None,
+        }?;
+        // Neither a worker that polls nor others' calls, until they can be told apart, must keep a run busy.
+        if request.is_work() && (self.neighbours.is_some() || !(self.is_shared && self.is_marked)) {
+            self.touch(run);
+        }
+        Some(run)
+    }
+
+    /// Takes from the runs what has turned out to come from others.
+    fn disown_neighbours(&mut self) {
+        for (id, (owner, request)) in &mut self.requests {
+            let is_others = |run: &mut usize| {
+                !request.mentions(&self.runs[*run].id)
+                    && self.neighbours.as_ref().is_some_and(|others| others.sent(request))
+            };
+            if let Some(run) = owner.take_if(is_others) {
+                self.runs[run].requests.remove(id);
+                self.others.insert(*id);
+            }
+        }
+    }
+
+    /// Notes a write that could belong to each of these runs, if several of them are under way.
+    fn mark_ambiguous(&mut self, runs: &[usize], request: &Request) {
+        let active: Vec<_> = runs.iter().copied().filter(|run| self.runs[*run].is_active).collect();
+        if active.len() > 1 && request.outcome == Some(Outcome::Accepted) && request.wrote() {
+            active.into_iter().for_each(|run| self.runs[run].is_ambiguous = true);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::{Record, Request};
+    use crate::ledger::summary::{Action, Change, Summary};
+
+    fn request(id: u64, action: Action, object: &str) -> Arc<Request> {
+        let change = Change {
+            id: object.to_owned(),
+            action,
+            ..Change::default()
+        };
+        let fields = [("name".to_owned(), object.to_owned())].into_iter().collect();
+        let summary = Summary {
+            changes: vec![change],
+            fields,
+            ..Summary::default()
+        };
+        Arc::new(Request {
+            id,
+            summary,
+            ..Request::default()
+        })
+    }
+
+    #[test]
+    fn an_object_shows_its_run_unless_each_run_creates_it() {
+        let mut record = Record::default();
+        for (id, is_baseline) in [(1, true), (2, false), (3, false)] {
+            let run = record.begin(&format!("31000000{id}"), is_baseline);
+            record.add(request(id * 10, Action::Created, "the-same-collection"));
+            record.add(request(id * 10 + 1, Action::Created, &format!("a-new-customer-{id}")));
+            record.set_active(run, false);
+        }
+        record.add(request(40, Action::Changed, "a-new-customer-2"));
+        let ids = |run| record.requests(run).map(|request| request.id).collect::<Vec<_>>();
+        assert_eq!([ids(0), ids(1), ids(2)], [vec![10, 11], vec![20, 21, 40], vec![30, 31]]);
+    }
+}

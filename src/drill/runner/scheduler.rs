@@ -1,0 +1,435 @@
+//! All runs of a drill: the baseline, the scenarios side by side, and each finding once more alone.
+
+mod confirm;
+
+use std::collections::VecDeque;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use tokio::sync::Semaphore;
+use tokio::sync::mpsc::UnboundedSender;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::executor::execute;
+use super::preparation;
+use super::recorder::Recorder;
+use super::rejections::Rejections;
+use super::session::{Pace, Session};
+use crate::client::ModelSession;
+use crate::drill::assumption::is_excused;
+use crate::drill::error::DrillError;
+use crate::drill::findings::ask_target;
+use crate::drill::observed::{EndKind, RunFailure};
+use crate::drill::options::DrillOptions;
+use crate::drill::outcome::{DirectConnections, DrillOutcome, network};
+use crate::drill::plan::Plan;
+use crate::drill::scenario::{Redelivery, ScenarioName};
+use crate::drill::verdict::{Baseline, Doubt, ScenarioResult, Verdict};
+use crate::terminal::printable_lines;
+
+/// How often a race inside one node is repeated. One round in a hundred has no duplicate.
+const MORE_RACES: usize = 3;
+/// About how long a hosted target takes to start again.
+const RESTART: Duration = Duration::from_secs(8);
+
+/// A step of a drill, for whoever shows its progress.
+#[derive(Clone, Debug)]
+pub(crate) enum DrillStep {
+    Baseline,
+    /// The baseline has made further calls, so the drill begins again.
+    BaselineGrew,
+    /// The scenarios begin, or begin again.
+    Planned {
+        outcome: Box<DrillOutcome>,
+        /// About how long they take.
+        estimate: Duration,
+    },
+    Done(Box<ScenarioResult>),
+    /// A scenario is run again, alone.
+    Confirming(ScenarioName),
+    /// A line about what happens between drills.
+    Note(String),
+}
+
+/// Runs a drill.
+///
+/// # Errors
+///
+/// Fails if the server or the workflow cannot be used. A drill that is stopped after its baseline returns what it has.
+pub(crate) async fn run(
+    options: &DrillOptions,
+    steps: &UnboundedSender<DrillStep>,
+) -> Result<DrillOutcome, DrillError> {
+    if let Some(place) = &options.traits().live_key {
+        let text = format!(
+            "{place} holds a live key (sk_live_…): a drill charges many times. Nothing was run; use a test key"
+        );
+        return Err(DrillError::Workflow(text));
+    }
+    let earlier_rejections = Rejections::read(options).await?;
+    let (recorder, stream) = Recorder::open(&options.client, !options.is_private).await?;
+    let model = ModelSession::open(
+        &options.client,
+        options.is_private,
+        options.model_retry,
+        &options.model_tools,
+    )
+    .await?;
+    let session = Session::new(options, recorder, model, earlier_rejections);
+    let mut scheduler = Scheduler {
+        session: &session,
+        steps,
+        pace: Pace {
+            quiet: options.quiet,
+            is_patient: false,
+            hold_limit: options.hold_limit,
+        },
+        is_aborted: false,
+    };
+    let mut outcome = DrillOutcome::default();
+    let ended = tokio::select! {
+        error = session.recorder.follow(stream) => Err(error.into()),
+        ended = scheduler.drill(&mut outcome) => ended,
+    };
+    let rejections = session.rejections().await;
+    outcome.direct = DirectConnections::of(options, outcome.baseline.is_async);
+    outcome.others = session.recorder.lock().others();
+    outcome.judge_again(|run| session.recorder.lock().fill(run));
+    #[cfg(test)]
+    crate::drill::tests::recording::note_scenarios(&outcome);
+    outcome.restore_duplicates();
+    let closing_doubt = outcome.judge_closing_runs();
+    ask_target(&mut outcome, &*options.target);
+    let blocked = outcome.direct.undeclared(options);
+    let doubt = match (ended, rejections) {
+        (Ok(()), Ok(rejections)) => {
+            outcome.failed_handshakes = rejections.failed_handshakes(1);
+            let blocked = (!blocked.is_empty()).then_some(Doubt::Blocked(blocked));
+            let doubt = blocked.or(outcome.doubt.clone());
+            doubt.or(doubt_at_end(options, &outcome, &rejections)).or(closing_doubt)
+        }
+        (Err(error), _) if outcome.verdict() == Verdict::Duplicate => Some(Doubt::Aborted(error.to_string())),
+        (_, Err(error)) if outcome.verdict() == Verdict::Duplicate => Some(Doubt::Aborted(error.to_string())),
+        (Ok(()), Err(error)) => return Err(error.into()),
+        (Err(error), rejections) => {
+            let error = rejections.unwrap_or_default().explain(error);
+            return Err(match network::blocked_note(blocked.iter()) {
+                Some(note) => error.with_line(&note),
+                None => error,
+            });
+        }
+    };
+    outcome.doubt = doubt;
+    outcome.judge_again(|_| {});
+    Ok(outcome)
+}
+
+/// Runs a drill. If it cannot run, its outcome says why.
+pub(crate) async fn run_to_outcome(options: &DrillOptions, steps: &UnboundedSender<DrillStep>) -> DrillOutcome {
+    let result = run(options, steps).await;
+    result.unwrap_or_else(|error| DrillOutcome::of_error(options, &printable_lines(&error.to_string())))
+}
+
+/// Returns why a drill that has ended proves nothing as a whole.
+fn doubt_at_end(options: &DrillOptions, outcome: &DrillOutcome, rejections: &Rejections) -> Option<Doubt> {
+    // What the workflow does in every run is its own. Anything rarer may be a browser's or another client's.
+    let path = rejections.path(outcome.results.len().max(2) as u64);
+    let mut rejected = rejections.hosts().into_iter().chain(path);
+    if let Some(call) = rejected.find(|call| !is_excused(&options.assumptions, call)) {
+        return Some(Doubt::Rejected(call));
+    }
+    if options.stop.is_cancelled() && outcome.pending.is_empty() {
+        return Some(Doubt::Stopped);
+    }
+    outcome.target_summary.doubt.clone().map(Doubt::Replaced)
+}
+
+struct Scheduler<'s> {
+    session: &'s Session<'s>,
+    steps: &'s UnboundedSender<DrillStep>,
+    pace: Pace,
+    /// Whether further runs would fail or take as long as one that did.
+    is_aborted: bool,
+}
+
+impl Scheduler<'_> {
+    /// Runs the drill. If it fails, `outcome` has what it has seen so far.
+    async fn drill(&mut self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
+        let options = self.session.options;
+        let (mut baseline_pace, mut earlier) = (self.pace, DrillOutcome::default());
+        loop {
+            self.tell(DrillStep::Baseline);
+            let (baseline, doubt) = match preparation::baseline(self.session, baseline_pace).await {
+                // The second run may only have been slower than the short wait.
+                Err(DrillError::KnownEvent(_))
+                    if !baseline_pace.is_patient && self.session.may_call_late() && options.traits().names_run =>
+                {
+                    baseline_pace.is_patient = true;
+                    continue;
+                }
+                prepared => prepared?,
+            };
+            let plan = Plan::new(options, &baseline)?;
+            *outcome = DrillOutcome::new(options, Arc::new(baseline), plan.scenarios, plan.omitted);
+            outcome.take_over_duplicates(std::mem::take(&mut earlier));
+            outcome.doubt = self.failed_handshake().await?.or(doubt);
+            outcome.quiet = self.session.may_call_late().then_some(self.pace.quiet);
+            let is_parallel = outcome.baseline.is_marked && options.sweep.is_none() && !options.traits().is_hosted();
+            self.run_pending(outcome, if is_parallel { options.jobs } else { 1 })
+                .await?;
+            if !self.has_grown(&outcome.baseline) || options.stop.is_cancelled() {
+                self.race_again(outcome).await?;
+                self.confirm(outcome).await?;
+                self.warn(outcome, plan.warnings).await?;
+                return Ok(self.session.recorder.catch_up().await?);
+            }
+            // The runs were compared with a part of the baseline, so their counts mean nothing yet.
+            earlier = std::mem::take(outcome);
+            self.tell(DrillStep::BaselineGrew);
+            if baseline_pace.is_patient {
+                self.pace.quiet *= 2;
+            }
+            if self.pace.quiet >= options.timeout {
+                let text = "the workflow still made calls long after it had seemed to end, so no count can be trusted. Let a run take longer (--timeout)";
+                return Err(DrillError::Workflow(text.to_owned()));
+            }
+            baseline_pace = Pace {
+                is_patient: true,
+                ..self.pace
+            };
+            self.is_aborted = false;
+        }
+    }
+
+    /// Returns a doubt if the TLS handshakes for an address failed in the runs without faults. A single one may be a browser's.
+    async fn failed_handshake(&self) -> Result<Option<Doubt>, DrillError> {
+        let mut addresses = self.session.rejections().await?.failed_handshakes(2).into_iter();
+        let undeclared = addresses.find(|address| !is_excused(&self.session.options.assumptions, address));
+        Ok(undeclared.map(Doubt::Handshake))
+    }
+
+    /// Returns whether a further run can show anything.
+    fn can_go_on(&self, outcome: &DrillOutcome) -> bool {
+        !self.is_aborted && outcome.blocked_call().is_none()
+    }
+
+    /// Runs a scenario alone. Returns none if the drill was stopped.
+    async fn run_alone(
+        &self,
+        outcome: &DrillOutcome,
+        name: ScenarioName,
+    ) -> Result<Option<ScenarioResult>, DrillError> {
+        match execute(self.session, &outcome.baseline, name, self.pace).await {
+            Err(DrillError::Stopped) => Ok(None),
+            run => Ok(Some(ScenarioResult::new(&outcome.baseline, name, run?))),
+        }
+    }
+
+    /// Repeats a race that had no duplicate, if aligned executions still lose it now and then.
+    async fn race_again(&mut self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
+        if !self.session.options.traits().races_inside_node {
+            return Ok(());
+        }
+        for _ in 0..MORE_RACES {
+            let race = outcome
+                .results
+                .iter()
+                .find(|result| result.name.scenario.redelivery == Redelivery::Concurrent);
+            let Some(race) = race.filter(|race| race.verdict() > Verdict::Inconclusive && !self.is_aborted) else {
+                break;
+            };
+            if let Some(again) = self
+                .run_alone(outcome, race.name)
+                .await?
+                .filter(|again| again.verdict() == Verdict::Duplicate)
+            {
+                self.record(outcome, again);
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs the scenarios that can only lead to a warning. Nobody can press Retry on an execution that a lost response leaves green.
+    async fn warn(&self, outcome: &mut DrillOutcome, names: Vec<ScenarioName>) -> Result<(), DrillError> {
+        for name in names.into_iter().filter(|_| !self.is_aborted) {
+            let lost = outcome.results.iter().find(|result| {
+                let scenario = result.name.scenario;
+                (result.name.call, scenario.point, scenario.fault)
+                    == (name.call, name.scenario.point, name.scenario.fault)
+            });
+            let stays_green = lost
+                .and_then(|lost| lost.run.first_end())
+                .is_some_and(|end| end.kind == EndKind::Success);
+            if !stays_green {
+                let result = self.run_alone(outcome, name).await?;
+                outcome
+                    .warnings
+                    .extend(result.filter(|result| result.verdict() == Verdict::Duplicate));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether the baseline run has written more since it was taken to be over.
+    fn has_grown(&self, baseline: &Baseline) -> bool {
+        let mut now = baseline.run.clone();
+        self.session.recorder.lock().fill(&mut now);
+        let last = baseline.run.requests.last().map_or(0, |request| request.id);
+        now.requests
+            .iter()
+            .any(|request| request.id > last && !now.recurs(request) && request.wrote() && request.mentions(&now.id))
+    }
+
+    /// Runs the pending scenarios, up to so many at a time, and then waits for late calls.
+    async fn run_pending(&mut self, outcome: &mut DrillOutcome, jobs: usize) -> Result<(), DrillError> {
+        let (session, baseline) = (self.session, Arc::clone(&outcome.baseline));
+        let kills_worker = |name: &ScenarioName| session.options.kills_worker(*name);
+        let mut queue = outcome.pending.clone();
+        queue.sort_by_key(|name| (kills_worker(name), name.scenario.waits() != (jobs > 1)));
+        let mut queue = VecDeque::from(queue);
+        self.tell(DrillStep::Planned {
+            estimate: self.estimate(outcome, jobs),
+            outcome: Box::new(outcome.clone()),
+        });
+        let starting = Semaphore::new(std::thread::available_parallelism().map_or(2, |cores| cores.get() * 2));
+        let (mut running, mut failure) = (FuturesUnordered::new(), None);
+        let mut is_exclusive = false;
+        loop {
+            let jobs = if session.recorder.lock().has_ambiguous_run() {
+                1
+            } else {
+                jobs
+            };
+            while let Some(name) = queue.front().copied().filter(|_| failure.is_none() && !self.is_aborted) {
+                if !running.is_empty() && (running.len() >= jobs || is_exclusive || kills_worker(&name)) {
+                    break;
+                }
+                queue.pop_front();
+                let drilled = session.options.drilled_nodes.as_ref();
+                if outcome.skip(name, drilled) {
+                    continue;
+                }
+                is_exclusive = kills_worker(&name);
+                running.push(start_gently(session, &baseline, name, self.pace, &starting));
+            }
+            match running.next().await {
+                None => break,
+                Some(Ok(result)) => self.record(outcome, result),
+                Some(Err(DrillError::Stopped)) => self.is_aborted = true,
+                Some(Err(error)) => failure = Some(error),
+            }
+        }
+        failure.map_or(Ok(()), Err)?;
+        if baseline.is_marked {
+            self.send_next_event(outcome).await?;
+            return self.wait_for_late_calls(outcome).await;
+        }
+        // A late call that does not show its run must not count for the closing run.
+        self.wait_for_late_calls(outcome).await?;
+        self.send_next_event(outcome).await
+    }
+
+    fn record(&mut self, outcome: &mut DrillOutcome, result: ScenarioResult) {
+        self.is_aborted |= match result.run.failure {
+            Some(RunFailure::Worker(_)) => true,
+            Some(RunFailure::Timeout(_)) => !result.run.was_parallel,
+            None => false,
+        };
+        self.tell(DrillStep::Done(Box::new(result.clone())));
+        outcome.add(result);
+    }
+
+    /// Runs one more event without a fault. It must get through, and the workflow may send with it what is left in an outbox.
+    async fn send_next_event(&self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
+        let has_left_nothing = self.session.resets() && !outcome.baseline.is_marked;
+        if self.is_aborted || has_left_nothing {
+            return Ok(());
+        }
+        let mut doubts = outcome.results.iter().map(|result| &result.judgement.doubt);
+        if outcome.baseline.has_named_sweeper && doubts.any(|doubt| *doubt == Some(Doubt::JobNotRetried)) {
+            // Its sweeps are the last ones, so the failed jobs get time to become due.
+            self.wait_until_quiet().await;
+        }
+        let mut closing = self.run_alone(outcome, ScenarioName::BASELINE).await?;
+        if closing
+            .as_ref()
+            .is_some_and(|closing| closing.run.final_error().is_some())
+        {
+            // A sender would try again after an error, and a lock may have expired by then.
+            self.wait_until_quiet().await;
+            outcome.closing_runs.extend(closing);
+            closing = self.run_alone(outcome, ScenarioName::BASELINE).await?;
+        }
+        outcome.closing_runs.extend(closing);
+        if outcome.blocked_call().is_some() {
+            return self.wait_for_late_calls(outcome).await;
+        }
+        outcome.judge_again(|run| self.session.recorder.lock().fill(run));
+        Ok(())
+    }
+
+    /// Waits until no run has had a call for the quiet time, and judges all runs with what came.
+    async fn wait_for_late_calls(&self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
+        if self.session.may_call_late() {
+            self.wait_until_quiet().await;
+        }
+        self.session.recorder.catch_up().await?;
+        outcome.judge_again(|run| self.session.recorder.lock().fill(run));
+        Ok(())
+    }
+
+    async fn wait_until_quiet(&self) {
+        let Session { options, recorder, .. } = self.session;
+        let limit = Instant::now() + options.timeout;
+        while !options.stop.is_cancelled() {
+            let end = limit.min(recorder.lock().last_call() + self.pace.quiet);
+            if end <= Instant::now() {
+                break;
+            }
+            options.stop.run_until_cancelled(sleep_until(end)).await;
+        }
+    }
+
+    fn estimate(&self, outcome: &DrillOutcome, jobs: usize) -> Duration {
+        let times = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
+        let waiting = outcome.pending.iter().filter(|name| name.scenario.waits()).count();
+        let runs = (outcome.baseline.run.took * 2 + Duration::from_millis(300))
+            * times(outcome.pending.len().div_ceil(jobs.min(2)));
+        if self.session.options.traits().is_hosted() {
+            let kills = outcome
+                .pending
+                .iter()
+                .filter(|name| self.session.options.kills_worker(**name));
+            return runs + RESTART * times(kills.count());
+        }
+        runs + self.pace.hold_limit * times(waiting.div_ceil(jobs)) + outcome.quiet.unwrap_or_default() * 2
+    }
+
+    fn tell(&self, step: DrillStep) {
+        // Whoever reads the progress may have left.
+        drop(self.steps.send(step));
+    }
+}
+
+/// Runs a scenario once few enough others are starting. A run that lasts is waiting, and no longer counts.
+async fn start_gently(
+    session: &Session<'_>,
+    baseline: &Baseline,
+    name: ScenarioName,
+    pace: Pace,
+    starting: &Semaphore,
+) -> Result<ScenarioResult, DrillError> {
+    let permit = starting.acquire().await;
+    let mut run = pin!(execute(session, baseline, name, pace));
+    let run = tokio::select! {
+        run = &mut run => run,
+        () = sleep(baseline.run.took * 3) => {
+            drop(permit);
+            run.await
+        }
+    };
+    Ok(ScenarioResult::new(baseline, name, run?))
+}

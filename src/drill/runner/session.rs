@@ -1,0 +1,100 @@
+//! What all runs of a drill share.
+
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use super::recorder::Recorder;
+use super::rejections::Rejections;
+use super::rules::InstalledRules;
+use crate::client::{ClientError, ModelSession};
+use crate::drill::options::DrillOptions;
+use crate::drill::target::{ProcessTree, StartedWorker};
+
+/// A drill that is under way.
+#[derive(Debug)]
+pub(crate) struct Session<'o> {
+    pub(crate) options: &'o DrillOptions,
+    pub(crate) recorder: Recorder,
+    pub(crate) model: ModelSession,
+    pub(crate) rules: InstalledRules,
+    pub(crate) worker: StartedWorker,
+    /// What the server had rejected before the drill.
+    earlier_rejections: Rejections,
+    /// What the server has rejected in all runs, if it is reset before each.
+    summed_rejections: Mutex<Rejections>,
+    /// The processes that commands left behind. Other runs may use them, so they end with the drill.
+    leftovers: Mutex<Vec<ProcessTree>>,
+}
+
+/// How long a run waits.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pace {
+    /// How long nothing must come while something is still expected.
+    pub(crate) quiet: Duration,
+    /// Whether the run also waits that long at its end when nothing is expected.
+    pub(crate) is_patient: bool,
+    pub(crate) hold_limit: Duration,
+}
+
+impl<'o> Session<'o> {
+    pub(crate) fn new(
+        options: &'o DrillOptions,
+        recorder: Recorder,
+        model: ModelSession,
+        earlier_rejections: Rejections,
+    ) -> Self {
+        Self {
+            options,
+            recorder,
+            model,
+            rules: InstalledRules::default(),
+            worker: StartedWorker::default(),
+            earlier_rejections,
+            summed_rejections: Mutex::default(),
+            leftovers: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn keep_until_end(&self, trees: impl IntoIterator<Item = ProcessTree>) {
+        self.leftovers
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .extend(trees);
+    }
+
+    /// Keeps what the server has rejected in a run, if the next run resets it.
+    pub(crate) async fn keep_rejections(&self) -> Result<(), ClientError> {
+        if self.resets() {
+            let rejected = Rejections::read(self.options).await?;
+            self.summed_rejections
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .add(&rejected);
+        }
+        Ok(())
+    }
+
+    /// Returns what the server has rejected during the drill.
+    pub(crate) async fn rejections(&self) -> Result<Rejections, ClientError> {
+        if self.resets() {
+            return Ok(self
+                .summed_rejections
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .clone());
+        }
+        Ok(Rejections::read(self.options).await?.since(&self.earlier_rejections))
+    }
+
+    /// Returns whether each run begins with a reset of the server.
+    pub(crate) fn resets(&self) -> bool {
+        self.options.traits().resets
+    }
+
+    /// Returns whether anything can call between two runs.
+    pub(crate) fn may_call_late(&self) -> bool {
+        let leftovers = self.leftovers.lock().unwrap_or_else(PoisonError::into_inner);
+        !(self.options.is_self_contained() || (self.options.traits().is_hosted() && self.options.worker.is_none()))
+            || leftovers.iter().any(ProcessTree::is_running)
+    }
+}

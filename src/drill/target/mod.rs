@@ -1,0 +1,112 @@
+//! What is drilled. A URL and a command implement [`Target`] here, and a workflow file in `n8n::drill`.
+
+mod command;
+mod process;
+mod traits;
+mod url;
+pub(crate) mod worker;
+
+use std::fmt::Debug;
+use std::future::ready;
+
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
+
+pub(crate) use self::command::CommandTarget;
+pub(crate) use self::process::ProcessTree;
+pub(crate) use self::traits::{NodeChange, Runtime, TargetKind, TargetTraits};
+pub(crate) use self::url::{EventRequest, UrlTarget};
+pub(crate) use self::worker::{StartedWorker, WorkerCommands};
+use super::error::DrillError;
+use super::observed::{CallOrigin, NodeAdvice, Repeat, Request, TriggerEnd, TryReason};
+
+/// Something that handles an event. The methods with a default are for a target that the drill hosts.
+pub(crate) trait Target: Debug + Send + Sync {
+    /// Returns what is known about it before the first run.
+    fn traits(&self) -> &TargetTraits;
+
+    /// Starts it once, with the number of a run in place of `{run}`.
+    fn start(&self, run_id: &str, reason: TryReason) -> Started<'_>;
+
+    /// Sets up a run, before its first start.
+    fn begin<'t>(&'t self, _run_id: &'t str, _setup: RunSetup) -> BoxFuture<'t, Result<(), DrillError>> {
+        ready(Ok(())).boxed()
+    }
+
+    /// Returns what it saw in the run, or `None` while it still works on it.
+    fn idle(&self) -> BoxFuture<'_, Result<Option<RunNotes>, DrillError>> {
+        ready(Ok(Some(RunNotes::default()))).boxed()
+    }
+
+    /// Tells it that a fault has met the call with this origin.
+    fn note_fault(&self, _origin: &CallOrigin) {}
+
+    /// Kills it as a crash does.
+    fn kill(&self) {}
+
+    /// Starts it again after a kill.
+    fn restart(&self) -> BoxFuture<'_, Result<(), DrillError>> {
+        ready(Ok(())).boxed()
+    }
+
+    /// Returns where a request of a finished run was made.
+    fn origin(&self, _request: &Request) -> CallOrigin {
+        CallOrigin::default()
+    }
+
+    /// Returns what its nodes say about a repeat.
+    fn advice(&self, _repeat: Repeat) -> NodeAdvice {
+        NodeAdvice::default()
+    }
+
+    /// Returns what it adds to the report, after the last run.
+    fn summary(&self) -> TargetSummary {
+        TargetSummary::default()
+    }
+}
+
+/// One start of a target.
+pub(crate) struct Started<'t> {
+    pub(crate) end: BoxFuture<'t, TriggerEnd>,
+    /// The processes of a command, which may outlive its end.
+    pub(crate) processes: Option<ProcessTree>,
+}
+
+impl<'t> Started<'t> {
+    pub(crate) fn without_processes(end: impl Future<Output = TriggerEnd> + Send + 't) -> Self {
+        Self {
+            end: end.boxed(),
+            processes: None,
+        }
+    }
+}
+
+/// What a scenario needs of a hosted target.
+#[derive(Clone, Debug)]
+pub(crate) enum RunSetup {
+    Plain,
+    /// Two starts keep pace with each other, also at steps that the server does not see.
+    Concurrent,
+    /// The node of this name gives up soon.
+    ShortTimeout(String),
+}
+
+/// What a hosted target saw in one run.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RunNotes {
+    /// Whether its sweeper asked for a person.
+    pub(crate) sweeper_alerted: bool,
+    /// Whether a sub-workflow failed while no caller waited for it.
+    pub(crate) has_detached_failure: bool,
+}
+
+/// What a hosted target adds to the report.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct TargetSummary {
+    /// Why a drill without a duplicate says nothing about production.
+    pub(crate) doubt: Option<String>,
+    /// Further remarks, each with its label.
+    pub(crate) remarks: Vec<(&'static str, String)>,
+    /// Whether a sweeper has had a job, even if it wrote nothing.
+    pub(crate) has_sweeper_claimed: bool,
+}

@@ -1,0 +1,161 @@
+//! A workflow that runs by itself and gets its event as a request.
+
+use http::Method;
+use http::header::CONTENT_TYPE;
+use serde_json::Value;
+
+use super::traits::{TargetKind, TargetTraits};
+use super::{Started, Target};
+use crate::deliver::{DeliveryTarget, HttpSender, OutgoingRequest, SendErrorKind, SignatureScheme, SigningSecret};
+use crate::drill::observed::{EndKind, TriggerEnd, TryReason};
+use crate::drill::shell::{header_argument, quoted_without_secrets};
+
+/// The request that delivers an event. Each `{run}` in it becomes the number of the run.
+#[derive(Debug)]
+pub(crate) struct EventRequest {
+    pub(crate) method: Method,
+    pub(crate) url: String,
+    pub(crate) headers: Vec<(String, String)>,
+    pub(crate) body: String,
+    pub(crate) sign: Option<SigningSecret>,
+}
+
+#[derive(Debug)]
+pub(crate) struct UrlTarget {
+    request: EventRequest,
+    sender: HttpSender,
+    traits: TargetTraits,
+}
+
+impl UrlTarget {
+    pub(crate) fn new(request: EventRequest, sender: HttpSender) -> Self {
+        let mut event = vec![request.body.as_str()];
+        event.extend(request.headers.iter().map(|(_, value)| value.as_str()));
+        event.push(&request.url);
+        let mut traits = TargetTraits::new(TargetKind::Url, request.arguments(), &event);
+        traits.likely_field = request.likely_field();
+        traits.sweeper_flags = vec![("sweep", format!("{} {}", request.method, request.url))];
+        if !request.body.is_empty() {
+            traits.sweeper_flags.push(("sweep-data", request.body.clone()));
+        }
+        Self {
+            request,
+            sender,
+            traits,
+        }
+    }
+}
+
+impl Target for UrlTarget {
+    fn traits(&self) -> &TargetTraits {
+        &self.traits
+    }
+
+    fn start(&self, run_id: &str, _: TryReason) -> Started<'_> {
+        let filled = self.request.for_run(run_id);
+        Started::without_processes(async move {
+            match filled {
+                Ok((target, request)) => send(&self.sender, &target, &request).await,
+                Err(why) => TriggerEnd::new(EndKind::NotStarted, why),
+            }
+        })
+    }
+}
+
+impl EventRequest {
+    fn for_run(&self, run_id: &str) -> Result<(DeliveryTarget, OutgoingRequest), String> {
+        let mut request = OutgoingRequest::post(self.body.replace("{run}", run_id));
+        request.method = self.method.clone();
+        for (name, value) in &self.headers {
+            let value = value.replace("{run}", run_id);
+            request.header(name, &value).map_err(|error| error.to_string())?;
+        }
+        if let Some(secret) = &self.sign {
+            // A redelivered event keeps its id, and gets a new timestamp.
+            let id = request.header_str("webhook-id");
+            let id = id.map_or_else(|| format!("msg_{run_id}"), str::to_owned);
+            let now = time::OffsetDateTime::now_utc().unix_timestamp();
+            for (name, value) in secret.headers(&id, now, &request.body) {
+                request.headers.remove(name);
+                // This cannot fail: the id was a valid header before, and the rest is digits and letters.
+                drop(request.header(name, &value));
+            }
+        }
+        if self.body.trim_start().starts_with(['{', '[']) {
+            request.default_header(CONTENT_TYPE, "application/json");
+        } else if !self.body.is_empty() {
+            request.default_header(CONTENT_TYPE, "application/x-www-form-urlencoded");
+        }
+        let target = DeliveryTarget::parse(&self.url.replace("{run}", run_id));
+        Ok((target.map_err(|error| format!("the URL {error}"))?, request))
+    }
+
+    fn likely_field(&self) -> Option<String> {
+        const WORDS: [&str; 5] = ["order", "id", "key", "number", "reference"];
+        let body: Value = serde_json::from_str(&self.body).ok()?;
+        let is_likely = |name: &&String| WORDS.iter().any(|word| name.to_ascii_lowercase().contains(word));
+        body.as_object()?.keys().find(is_likely).cloned()
+    }
+
+    fn arguments(&self) -> String {
+        let mut words = Vec::new();
+        match self.sign.as_ref().map(SigningSecret::scheme) {
+            Some(SignatureScheme::Stripe) => words.push("--sign \"stripe:${SIGNING_SECRET:?}\"".to_owned()),
+            Some(SignatureScheme::Standard) => words.push("--sign \"standard:${SIGNING_SECRET:?}\"".to_owned()),
+            None => {}
+        }
+        words.push(quoted_without_secrets(&self.url));
+        if self.method != Method::POST {
+            words.push(format!("-X {}", self.method));
+        }
+        words.extend(self.headers.iter().map(|(name, value)| header_argument(name, value)));
+        if !self.body.is_empty() {
+            words.push(format!("-d {}", quoted_without_secrets(&self.body)));
+        }
+        words.join(" ")
+    }
+}
+
+async fn send(sender: &HttpSender, target: &DeliveryTarget, request: &OutgoingRequest) -> TriggerEnd {
+    match sender.request(target, request).await {
+        Ok((status, body)) => {
+            let text = String::from_utf8_lossy(&body);
+            let text = format!(
+                "{} {}",
+                status.as_u16(),
+                text.chars().take(200).collect::<String>().trim()
+            );
+            let kind = match status.as_u16() {
+                500.. => EndKind::Error,
+                400.. => EndKind::NotStarted,
+                _ => EndKind::Success,
+            };
+            TriggerEnd {
+                status: Some(status.as_u16()),
+                ..TriggerEnd::new(kind, text.trim())
+            }
+        }
+        Err(error) => {
+            let not_started = matches!(
+                error.what,
+                SendErrorKind::Forbidden
+                    | SendErrorKind::Unresolved
+                    | SendErrorKind::Refused
+                    | SendErrorKind::Unreachable
+                    | SendErrorKind::Tls
+            );
+            let kind = if not_started {
+                EndKind::NotStarted
+            } else {
+                EndKind::Error
+            };
+            let text = match error.what {
+                SendErrorKind::Refused | SendErrorKind::Unreachable | SendErrorKind::Unresolved => {
+                    format!("nothing responds at its URL ({})", error.reason)
+                }
+                _ => error.to_string(),
+            };
+            TriggerEnd::new(kind, text)
+        }
+    }
+}

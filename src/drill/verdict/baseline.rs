@@ -1,0 +1,305 @@
+//! What the workflow does when nothing fails, as two runs show it.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::signature::{Signature, TargetPattern, masked, pair, without_run};
+use super::state;
+use super::state::{Effect, KEY_FIELD, request_signature};
+use crate::drill::assumption::Assumption;
+use crate::drill::observed::{CallOrigin, Request, Run, TryReason};
+use crate::ledger::Outcome;
+use crate::ledger::summary::Transport;
+
+/// The calls and effects that one event asks for.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Baseline {
+    /// The run from which they are taken.
+    pub(crate) run: Run,
+    pub(crate) calls: Vec<BaselineCall>,
+    pub(crate) expected: Vec<Expected>,
+    /// What the next tick or the second sweep does without any fault, such as a daily report.
+    pub(crate) recurring: Vec<Expected>,
+    /// Whether its calls are made from samples, which can make two of them equal.
+    pub(crate) has_samples: bool,
+    /// For each request of the run, reads included, what stays the same from run to run.
+    patterns: Vec<Signature>,
+    /// The effects that only one of the two runs had, each with whether that was the first.
+    pub(crate) unsteady: Vec<(Effect, bool)>,
+    /// Whether calls go on after the trigger has ended, as behind a queue.
+    pub(crate) is_async: bool,
+    /// Whether the user has named a sweeper, of which the drill sees only the calls.
+    pub(crate) has_named_sweeper: bool,
+    /// Whether a sweeper may put off a failed job until some later time.
+    pub(crate) may_delay_retries: bool,
+    /// Whether every call shows its run.
+    pub(crate) is_marked: bool,
+    pub(crate) assumptions: Vec<Assumption>,
+}
+
+/// A request of the baseline that has an effect.
+#[derive(Clone, Debug)]
+pub(crate) struct BaselineCall {
+    pub(crate) request: Arc<Request>,
+    /// Its place among all requests of the run.
+    pub(crate) position: usize,
+    pub(crate) endpoint: TargetPattern,
+    /// Its most important effect, as an index into `expected`.
+    pub(crate) main: usize,
+    /// The first of the calls that differ from it only in their values. Many such calls are drilled by sample.
+    pub(crate) group: usize,
+    /// Whether its key is made from the event, and so is the same on every try.
+    pub(crate) has_stable_key: bool,
+    pub(crate) origin: CallOrigin,
+}
+
+/// An effect that the event asks for.
+#[derive(Clone, Debug)]
+pub(crate) struct Expected {
+    pub(crate) effect: Effect,
+    pub(crate) call: usize,
+    pub(crate) pattern: Signature,
+    pub(crate) target: TargetPattern,
+    /// The words that it had in either run.
+    pub(crate) words: BTreeSet<String>,
+}
+
+/// The number of calls of one operation up to which those with different words count as different.
+const FEW_CALLS: usize = 20;
+
+impl Baseline {
+    pub(crate) fn new(first: Run, second: &Run, assumptions: &[Assumption]) -> Self {
+        if first.recurs_after.is_none() {
+            return Self::of(first, second, assumptions);
+        }
+        let part = |is_recurring| Self::of(first.part(is_recurring), &second.part(is_recurring), assumptions);
+        Self {
+            recurring: part(true).expected,
+            ..part(false)
+        }
+    }
+
+    /// Returns a run without the requests that its next tick would have made without any fault, too.
+    pub(crate) fn without_recurring<'r>(&self, run: &'r Run) -> Cow<'r, Run> {
+        if self.recurring.is_empty() {
+            return Cow::Borrowed(run);
+        }
+        let mut left: Vec<_> = self.recurring.iter().collect();
+        let mut is_recurring = |effect: &Effect| {
+            let score = |expected: &Expected| {
+                let is_alike = expected.effect.class == effect.class && expected.target.matches(&effect.target);
+                is_alike.then(|| expected.pattern.score(&effect.signature))
+            };
+            // One row in each tick: the first tick's row is a repeat, although the second's resembles it.
+            let rival = self.expected.iter().filter_map(score).max();
+            let fitting = left
+                .iter()
+                .enumerate()
+                .filter_map(|(at, expected)| Some((score(expected)?, at)));
+            let best = fitting
+                .max()
+                .filter(|(best, _)| rival.is_none_or(|rival| !rival.is_closer_than(*best)));
+            best.map(|(_, at)| left.remove(at)).is_some()
+        };
+        let mut rest = run.clone();
+        rest.requests.retain(|request| {
+            let effects = state::effects(std::slice::from_ref(request), &run.id, &self.assumptions);
+            !run.recurs(request) || effects.is_empty() || !effects.iter().all(&mut is_recurring)
+        });
+        Cow::Owned(rest)
+    }
+
+    fn of(first: Run, second: &Run, assumptions: &[Assumption]) -> Self {
+        let runs = [&first, second];
+        let signatures = runs.map(|run| {
+            let signatures = run.requests.iter().map(|request| request_signature(request, &run.id));
+            signatures.collect::<Vec<_>>()
+        });
+        let [own, others] = signatures.each_ref().map(|all| all.iter().collect::<Vec<_>>());
+        let partners = pair(&own, &others, |own, other| {
+            first.requests[own].is_like(&second.requests[other])
+        });
+        let patterns = own.iter().zip(&partners);
+        let patterns =
+            patterns.map(|(own, partner)| partner.map_or_else(|| (*own).clone(), |at| own.common(others[at])));
+        let mut baseline = Self {
+            patterns: patterns.collect(),
+            is_async: runs.iter().any(|run| run.outlived_trigger),
+            is_marked: runs.into_iter().all(is_marked),
+            assumptions: assumptions.to_vec(),
+            ..Self::default()
+        };
+        let [effects, again] = runs.map(|run| state::effects(&run.requests, &run.id, assumptions));
+        let [own, others] =
+            [&effects, &again].map(|all| all.iter().map(|effect| &effect.signature).collect::<Vec<_>>());
+        let twins = pair(&own, &others, |own, other| effects[own].class == again[other].class);
+        for (effect, twin) in effects.iter().zip(&twins) {
+            let other = twin.map_or(effect, |at| &again[at]);
+            if twin.is_none() && effect.matters() {
+                baseline.unsteady.push((effect.clone(), true));
+            }
+            let position = first
+                .requests
+                .iter()
+                .position(|request| request.id == effect.request.id);
+            baseline.add(effect, other, position.unwrap_or_default(), [&first.id, &second.id]);
+        }
+        let added = again
+            .iter()
+            .enumerate()
+            .filter(|(at, effect)| !twins.contains(&Some(*at)) && effect.matters());
+        baseline
+            .unsteady
+            .extend(added.map(|(_, effect)| (effect.clone(), false)));
+        baseline.group_calls();
+        Self { run: first, ..baseline }
+    }
+
+    fn add(&mut self, effect: &Effect, other: &Effect, position: usize, [run, other_run]: [&str; 2]) {
+        let pattern = effect.signature.common(&other.signature);
+        if self.calls.last().is_none_or(|call| call.position != position) {
+            let endpoint = |effect: &Effect, run| without_run(&effect.request.summary.endpoint, run);
+            self.calls.push(BaselineCall {
+                request: Arc::clone(&effect.request),
+                position,
+                endpoint: TargetPattern::new(&endpoint(effect, run), &endpoint(other, other_run)),
+                main: self.expected.len(),
+                group: self.calls.len(),
+                has_stable_key: pattern.exact(KEY_FIELD).is_some(),
+                origin: CallOrigin::default(),
+            });
+        }
+        let call = self.calls.len() - 1;
+        let weight = |effect: &Effect| (effect.change.category, !effect.adds_up());
+        if self
+            .expected
+            .get(self.calls[call].main)
+            .is_some_and(|main| weight(effect) < weight(&main.effect))
+        {
+            self.calls[call].main = self.expected.len();
+        }
+        self.expected.push(Expected {
+            effect: effect.clone(),
+            call,
+            pattern,
+            target: TargetPattern::new(&effect.target, &other.target),
+            words: &effect.signature.words() | &other.signature.words(),
+        });
+    }
+
+    /// Groups calls that have the same words, or only the same fields if there are many with different words.
+    fn group_calls(&mut self) {
+        let shapes: Vec<_> = self
+            .calls
+            .iter()
+            .map(|call| self.patterns[call.position].shape())
+            .collect();
+        let names = |call: usize| shapes[call].iter().map(|(name, _)| name).collect::<BTreeSet<_>>();
+        let path = |call: &BaselineCall| {
+            (call.request.summary.transport == Transport::Http).then(|| masked(&call.endpoint.wildcard()))
+        };
+        let kinds: Vec<_> = (self.calls.iter().enumerate())
+            .map(|(at, call)| {
+                (
+                    &call.request.provider,
+                    &call.request.operation,
+                    call.has_stable_key,
+                    names(at),
+                    path(call),
+                )
+            })
+            .collect();
+        let groups: Vec<usize> = (0..kinds.len())
+            .map(|call| {
+                let alike = || (0..kinds.len()).filter(|other| kinds[*other] == kinds[call]);
+                let is_varied = alike().map(|other| &shapes[other]).collect::<BTreeSet<_>>().len() > FEW_CALLS;
+                let is_sql = self.calls[call].request.summary.transport == Transport::Sql;
+                alike()
+                    .find(|other| (is_varied && !is_sql) || shapes[*other] == shapes[call])
+                    .unwrap_or(call)
+            })
+            .collect();
+        for (call, group) in self.calls.iter_mut().zip(groups) {
+            call.group = group;
+        }
+    }
+
+    pub(crate) fn main_effect(&self, call: usize) -> &Effect {
+        &self.expected[self.calls[call].main].effect
+    }
+
+    /// Iterates over the calls of a group.
+    pub(crate) fn group(&self, group: usize) -> impl Iterator<Item = usize> + Clone {
+        (0..self.calls.len()).filter(move |call| self.calls[*call].group == group)
+    }
+
+    /// Returns whether the sweeper makes a call even without a fault, as for a row of an outbox.
+    pub(crate) fn is_swept(&self, call: usize) -> bool {
+        self.run.reason_of(self.calls[call].request.id) == TryReason::Sweep
+    }
+
+    /// Returns whether a request of a run resembles this call more than any other of its operation.
+    pub(crate) fn is_try_of(&self, call: usize, request: &Request, run: &str) -> bool {
+        self.nearest(request, run).contains(&self.calls[call].position)
+    }
+
+    /// Returns whether repeating a call is harmless, whenever that happens.
+    pub(crate) fn is_repeatable(&self, call: usize) -> bool {
+        let is_harmless = |effect: &Effect| {
+            !effect.adds_up() || !effect.matters() || (effect.enforces_key && self.calls[call].has_stable_key)
+        };
+        let mut own = self.expected.iter().filter(|expected| expected.call == call);
+        own.all(|expected| is_harmless(&expected.effect))
+    }
+
+    /// Returns the positions of the baseline's requests that a request of a run resembles most.
+    pub(crate) fn nearest(&self, request: &Request, run: &str) -> Vec<usize> {
+        let signature = request_signature(request, run);
+        let alike = self
+            .run
+            .requests
+            .iter()
+            .enumerate()
+            .filter(|(_, own)| own.is_like(request));
+        let scores: Vec<_> = alike.map(|(at, _)| (at, self.patterns[at].score(&signature))).collect();
+        let best = scores.iter().map(|(_, score)| *score).max();
+        scores
+            .iter()
+            .filter(|(_, score)| Some(*score) == best)
+            .map(|(at, _)| *at)
+            .collect()
+    }
+
+    /// Returns what stays the same in a call from run to run.
+    pub(crate) fn pattern(&self, call: usize) -> &Signature {
+        &self.patterns[self.calls[call].position]
+    }
+
+    /// Returns whether the baseline has a request with the same words.
+    pub(crate) fn has(&self, request: &Request, run: &str) -> bool {
+        let signature = request_signature(request, run);
+        self.nearest(request, run)
+            .first()
+            .is_some_and(|at| self.patterns[*at].score(&signature).fits())
+    }
+
+    /// Returns how many requests before a call cannot be told from it, and would be held at the same point.
+    pub(crate) fn equal_before(&self, call: usize, is_after_commit: bool) -> usize {
+        let BaselineCall { request, position, .. } = &self.calls[call];
+        let is_held = |at: &usize| match self.run.requests[*at].outcome {
+            Some(Outcome::Accepted) => true,
+            Some(Outcome::Replayed) => is_after_commit,
+            _ => !is_after_commit,
+        };
+        let equal = self.nearest(request, &self.run.id).into_iter();
+        equal.filter(|at| at < position).filter(is_held).count()
+    }
+}
+
+fn is_marked(run: &Run) -> bool {
+    let marked = run.marked();
+    let is_early = |request: &Request| !request.is_streamed || request.line.contains(&run.id);
+    let mut writes = run.requests.iter().filter(|request| request.wrote());
+    writes.all(|request| marked.contains(&request.id) && is_early(request))
+}

@@ -1,0 +1,159 @@
+//! The reasons why a run proves nothing.
+
+use std::sync::Arc;
+
+use super::baseline::Baseline;
+use super::state::Effect;
+use super::unmodelled::UnmodelledCall;
+use crate::drill::observed::{EndKind, Request, Run, RunFailure, TryReason};
+use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
+use crate::firewall::BlockedCall;
+use crate::ledger::summary::{Category, Transport};
+use crate::ledger::{Fate, Outcome};
+
+/// Why a run proves nothing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Doubt {
+    NotFired,
+    /// Something failed that no rule made fail.
+    Disturbed(String),
+    RunFailed(RunFailure),
+    JobNotRetried,
+    Varies(String),
+    /// This call was repeated with its key, at a service that may or may not enforce it.
+    UnknownKey(usize),
+    /// This call was repeated, and the protocol does not show whether it wrote again.
+    UnknownWrite(usize),
+    /// This call equals an earlier one but for its key, and no run showed whether both keys are stable.
+    UnprovenKeys(usize),
+    /// The repeat of this update wrote another number, or a longer text or list.
+    Recalculated(usize),
+    /// The verdict depends on what this endpoint or host does.
+    UnknownService(String),
+    /// The verdict depends on a call that its mock did not understand.
+    Unmodelled(UnmodelledCall),
+    /// The update at this endpoint matched nothing, even without a fault.
+    NoMatch(String),
+    /// The server rejected the calls to this host or endpoint, because it has no mock for them.
+    Rejected(String),
+    /// The verdict depends on a node that did not run as the file has it.
+    Replaced(String),
+    /// These calls would have bypassed ackdrop.
+    Blocked(Vec<BlockedCall>),
+    /// The drill was stopped while it still watched or confirmed.
+    Stopped,
+    /// The TLS handshakes for this address failed, so its calls never arrived.
+    Handshake(String),
+    /// This error ended the drill after it had seen a duplicate.
+    Aborted(String),
+    /// The drill could not run.
+    Error(String),
+}
+
+impl Doubt {
+    /// Returns the call whose repeat is in doubt.
+    pub(crate) fn call(&self) -> Option<usize> {
+        match self {
+            Self::UnknownKey(call) | Self::UnknownWrite(call) | Self::UnprovenKeys(call) | Self::Recalculated(call) => {
+                Some(*call)
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Returns why a run did not go as its scenario says.
+pub(crate) fn of_run(name: ScenarioName, run: &Run) -> Option<Doubt> {
+    if let Some(failure) = &run.failure {
+        return Some(Doubt::RunFailed(failure.clone()));
+    }
+    if run.is_ambiguous {
+        return Some(Doubt::Disturbed(
+            "A call came that could belong to several runs.".to_owned(),
+        ));
+    }
+    disturbance(name, run)
+        .map(Doubt::Disturbed)
+        .or((!run.fired).then_some(Doubt::NotFired))
+}
+
+/// Returns a doubt if an event was to come again after a success, but only its second delivery did the work.
+pub(crate) fn of_redelivery(baseline: &Baseline, name: ScenarioName, run: &Run) -> Option<Doubt> {
+    let again = run.tries.iter().find(|one| one.reason == TryReason::AfterSuccess)?;
+    let first_work = run.requests.iter().find(|request| request.is_work())?;
+    let works_at_once = !baseline.is_async && !baseline.calls.is_empty() && !baseline.is_swept(0);
+    (name.call.is_none() && works_at_once && first_work.id > again.after).then_some(Doubt::NotFired)
+}
+
+/// Describes a failure in a run that no rule caused.
+pub(crate) fn disturbance(name: ScenarioName, run: &Run) -> Option<String> {
+    let first_fault = run.touched.first().copied().unwrap_or(u64::MAX);
+    let is_disturbed = |request: &&Arc<Request>| {
+        let transport = request.summary.transport;
+        let has_rule =
+            run.touched.contains(&request.id) || request.rules.iter().any(|rule| !run.own_rules.contains(rule));
+        // After a fault, a workflow may abandon its other calls.
+        let is_abandoned = request.fate == Some(Fate::Lost) && transport != Transport::Sql && request.wrote();
+        let is_error = transport == Transport::Http && request.status.is_some_and(|status| status >= 500);
+        let is_early =
+            run.touched.is_empty() || (request.id < first_fault && run.killed_after.is_none() && run.failed.is_empty());
+        !has_rule && (request.outcome == Some(Outcome::Unknown) || is_error || (is_abandoned && is_early))
+    };
+    if let Some(request) = run.requests.iter().find(is_disturbed) {
+        return Some(format!(
+            "{} failed although no rule made it fail.",
+            request.summary.endpoint
+        ));
+    }
+    let mut ends = run.tries.iter().filter_map(|one| one.end.as_ref());
+    if let Some(end) = ends
+        .find(|end| end.is_unreachable())
+        .filter(|_| run.killed_after.is_none())
+    {
+        return Some(format!("The workflow did not start: {}.", end.summary()));
+    }
+    let has_cause =
+        !run.failed.is_empty() || name.scenario.redelivery == Redelivery::Concurrent || name.scenario.waits();
+    let is_uncaused = !has_cause && (name.scenario.fault == Injection::None || !run.fired);
+    let error = run
+        .first_end()
+        .filter(|end| end.kind != EndKind::Success && is_uncaused);
+    error.map(|end| format!("The workflow failed before any fault: {}.", end.summary()))
+}
+
+/// Returns the doubt that a call to an unknown service raises if only a failure causes it. It may do the failed call's work, or be the alert
+/// about a loss that would be silent without it.
+pub(crate) fn unknown_extra(
+    baseline: &Baseline,
+    extras: &[Effect],
+    failed_call: Option<usize>,
+    is_silent: bool,
+) -> Option<Doubt> {
+    let failed = failed_call.map(|call| &baseline.expected[baseline.calls[call].main]);
+    let decides = |extra: &&Effect| {
+        let has = |value: &str| {
+            extra
+                .request
+                .summary
+                .fields
+                .values()
+                .any(|own| own.eq_ignore_ascii_case(value))
+        };
+        let is_fallback = failed.is_some_and(|failed| {
+            let change = &failed.effect.change;
+            let has_same_values =
+                !extra.request.summary.fields.is_empty() && failed.pattern.score(&extra.signature).misses() <= 1;
+            match change.category {
+                Category::Money => change.title.as_deref().is_some_and(has),
+                _ => has(&change.target) || has_same_values,
+            }
+        });
+        is_fallback || is_silent
+    };
+    let mut unknown = extras
+        .iter()
+        .filter(|extra| !extra.is_modelled() && extra.adds_up() && extra.matters());
+    unknown
+        .find(decides)
+        .map(|extra| Doubt::UnknownService(extra.request.summary.endpoint.clone()))
+}

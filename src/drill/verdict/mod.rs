@@ -1,0 +1,293 @@
+//! The verdict on one run: a pure function of what was observed.
+//!
+//! `state` folds a run's requests into what exists at its end, and `compare` holds that against the `baseline`, by the likeness that
+//! `signature` defines. `doubt`, `failed_job`, `recalculation` and `unmodelled` find the reasons why a run proves nothing.
+
+mod baseline;
+mod baseline_verdict;
+mod compare;
+mod doubt;
+mod failed_job;
+mod neighbours;
+mod recalculation;
+mod scenario_result;
+mod signature;
+pub(crate) mod state;
+pub(crate) mod unmodelled;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+pub(crate) use self::baseline::{Baseline, Expected};
+pub(crate) use self::baseline_verdict::judge_baseline;
+use self::compare::{compare, count};
+pub(crate) use self::doubt::{Doubt, disturbance};
+use self::failed_job::Sequel;
+pub(crate) use self::failed_job::{Backlog, backlog, has_failed_again};
+pub(crate) use self::neighbours::Neighbours;
+use self::recalculation::recalculated_call;
+pub(crate) use self::scenario_result::{Blockage, ScenarioResult, Untried};
+pub(crate) use self::signature::{RUN, Signature, pair, without_run};
+pub(crate) use self::state::{Effect, KEY_FIELD};
+pub(crate) use self::unmodelled::{OpenCalls, UnmodelledCall};
+use super::observed::{Request, Run, TryReason};
+use super::scenario::{Redelivery, ScenarioName};
+use crate::ledger::Outcome;
+use crate::ledger::summary::{Action, Category};
+
+/// The verdict on a run or a drill. The first that applies to any run is that of the drill.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Verdict {
+    Duplicate,
+    Inconclusive,
+    Lost,
+    /// Safe, because the job was handed to a person.
+    Review,
+    Safe,
+}
+
+impl Verdict {
+    /// Returns its name in JSON.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Duplicate => "duplicate",
+            Self::Inconclusive => "inconclusive",
+            Self::Lost => "lost",
+            Self::Review | Self::Safe => "safe",
+        }
+    }
+}
+
+/// A verdict with its evidence.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Judgement {
+    /// How often each call of the baseline took effect.
+    pub(crate) counts: Vec<usize>,
+    pub(crate) duplicates: Vec<Duplicate>,
+    /// The repeats that are only a doubt: a guard might have prevented them, or the real service might not mind them.
+    pub(crate) possible_duplicates: Vec<Duplicate>,
+    pub(crate) doubt: Option<Doubt>,
+    pub(crate) loss: Option<Loss>,
+    /// The calls that never took effect.
+    pub(crate) missing: Vec<usize>,
+    /// The effects that the baseline lacks.
+    pub(crate) extras: Vec<Effect>,
+    /// Whether a person was told, by an alert or a final error.
+    pub(crate) is_reported: bool,
+    /// Whether the verdict takes for granted that the failed call is not retried later.
+    pub(crate) assumes_no_retry: bool,
+}
+
+/// Something that exists too often.
+#[derive(Clone, Debug)]
+pub(crate) struct Duplicate {
+    /// The call of the baseline that makes it, if one does.
+    pub(crate) call: Option<usize>,
+    pub(crate) first: Effect,
+    pub(crate) repeat: Effect,
+    pub(crate) count: usize,
+}
+
+/// Why work was lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Loss {
+    /// The last try reported success.
+    Silent,
+    /// The provider rejects every retry of this call, because its key was used with other parameters.
+    KeyMismatch(usize),
+    /// After this run, later events no longer made this call.
+    LaterEvents(usize),
+}
+
+impl Judgement {
+    pub(crate) fn verdict(&self) -> Verdict {
+        match self {
+            _ if !self.duplicates.is_empty() => Verdict::Duplicate,
+            Self { doubt: Some(_), .. } => Verdict::Inconclusive,
+            Self { loss: Some(_), .. } => Verdict::Lost,
+            Self { is_reported: true, .. } => Verdict::Review,
+            _ => Verdict::Safe,
+        }
+    }
+}
+
+/// Compares the end state of a run with the baseline's.
+pub(crate) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judgement {
+    let run = &*baseline.without_recurring(run);
+    let failed_call = name.faulted_call().filter(|_| !run.failed.is_empty());
+    let effects = state::effects(&run.requests, &run.id, &baseline.assumptions);
+    let comparison = compare(baseline, run, effects, failed_call);
+    let mut judgement = Judgement {
+        counts: vec![1; baseline.calls.len()],
+        ..Judgement::default()
+    };
+    for (expected, found) in baseline.expected.iter().zip(&comparison.found) {
+        let (call, count) = (expected.call, count(expected, found));
+        let shown = &mut judgement.counts[call];
+        *shown = if count > 1 || *shown > 1 {
+            count.max(*shown)
+        } else {
+            count.min(*shown)
+        };
+        match count {
+            _ if !expected.effect.matters() => {}
+            // What changed nothing in the baseline cannot be lost.
+            0 if expected.effect.change.action == Action::Unchanged => {}
+            0 if !judgement.missing.contains(&call) => judgement.missing.push(call),
+            0 | 1 => {}
+            _ => judgement.add_repeat(Some(call), found, count),
+        }
+    }
+    let sequel = failed_job::sequel(baseline, name, run, &comparison);
+    judgement.assumes_no_retry = sequel == Sequel::PassedOver;
+    judgement.extras = comparison.extras;
+    judgement
+        .extras
+        .retain(|extra| extra.change.action != Action::Unchanged);
+    judgement.add_repeated_extras(run);
+    let is_alerted = judgement
+        .extras
+        .iter()
+        .any(|extra| extra.change.category == Category::Message);
+    let is_done_before = run.has_try(TryReason::AfterSuccess) && judgement.missing.is_empty();
+    let is_new_failure = run.has_detached_failure && !baseline.run.has_detached_failure;
+    judgement.is_reported =
+        is_alerted || run.sweeper_alerted || is_new_failure || (run.final_error().is_some() && !is_done_before);
+    // Behind a queue, the drill does not see the error with which a job ends.
+    let last_work = run.requests.iter().rfind(|request| request.is_work());
+    let has_failed =
+        judgement.is_reported || (baseline.is_async && last_work.is_some_and(|last| last.summary.key_mismatch));
+    judgement.loss = match rejected_call(baseline, run) {
+        Some(call) if !judgement.missing.is_empty() || (has_failed && !is_done_before) => Some(Loss::KeyMismatch(call)),
+        _ => (!judgement.missing.is_empty() && !judgement.is_reported).then_some(Loss::Silent),
+    };
+    let is_silent = judgement.loss == Some(Loss::Silent);
+    judgement.doubt = doubt::of_run(name, run)
+        .or((sequel == Sequel::Unknown).then_some(Doubt::JobNotRetried))
+        .or(doubt::of_redelivery(baseline, name, run))
+        .or(judgement.doubt.take())
+        .or_else(|| doubt::unknown_extra(baseline, &judgement.extras, failed_call, is_silent))
+        .or_else(|| recalculated_call(baseline, run).map(Doubt::Recalculated));
+    judgement.weigh_unmodelled(baseline, run);
+    judgement.weigh_replaced(baseline, name, run);
+    judgement
+}
+
+impl Judgement {
+    /// Turns into a doubt each duplicate that a second run made behind a guard which the drill has replaced.
+    fn weigh_replaced(&mut self, baseline: &Baseline, name: ScenarioName, run: &Run) {
+        let guard = |duplicate: &Duplicate| {
+            let [first, repeat] = [&duplicate.first, &duplicate.repeat].map(|effect| run.try_number(effect.request.id));
+            let is_second_run =
+                first != repeat || matches!(name.scenario.redelivery, Redelivery::Concurrent | Redelivery::WhileHeld);
+            let own = duplicate
+                .call
+                .map_or(&baseline.calls[..], |call| &baseline.calls[call..=call]);
+            let mut guards = own.iter().filter_map(|call| call.origin.replaced_guard.as_ref());
+            guards
+                .find(|guard| is_second_run || guard.is_in_loop)
+                .map(|guard| &guard.change)
+        };
+        if let Some(change) = self.duplicates.iter().find_map(guard) {
+            self.doubt = Some(Doubt::Replaced(format!("{change}.")));
+            let guarded = self.duplicates.extract_if(.., |one| guard(one).is_some());
+            self.possible_duplicates.extend(guarded);
+        }
+    }
+
+    /// Turns into a doubt each duplicate that a real service's response might have prevented, and a clean result that it might have spoiled.
+    pub(crate) fn weigh_unmodelled(&mut self, baseline: &Baseline, run: &Run) {
+        let open = OpenCalls::of(run, &baseline.assumptions);
+        let mut guards = Vec::new();
+        let guarded = self.duplicates.extract_if(.., |duplicate| {
+            let guard = open.guard_between(duplicate.first.request.id, duplicate.repeat.request.id);
+            let is_guarded = guard.is_some();
+            guards.extend(guard);
+            is_guarded
+        });
+        self.possible_duplicates.extend(guarded);
+        let decisive = guards.into_iter().next().or_else(|| open.misleading());
+        if decisive.is_some() && matches!(self.doubt, None | Some(Doubt::JobNotRetried | Doubt::NotFired)) {
+            self.doubt = decisive.map(Doubt::Unmodelled);
+        }
+    }
+
+    /// Adds what only a failure causes, such as a refund, if it was done twice. An alert may come once for each failure and each try.
+    fn add_repeated_extras(&mut self, run: &Run) {
+        let extras: Vec<_> = self
+            .extras
+            .iter()
+            .filter(|extra| extra.adds_up() && extra.matters())
+            .cloned()
+            .collect();
+        let repeats = |one: &Effect| {
+            let is_money = one.change.category == Category::Money;
+            let is_same_sum = |other: &Effect| (&other.class, &other.change.title) == (&one.class, &one.change.title);
+            let found: Vec<_> = extras
+                .iter()
+                .filter(|other| other.equals(one) || (is_money && is_same_sum(other)))
+                .cloned()
+                .collect();
+            // Each of several duplicate payments may get a refund of its own.
+            let allowed = match is_money {
+                true => self.duplicates.iter().map(|duplicate| duplicate.count - 1).sum(),
+                false => run.tries.len().max(run.failed.len()),
+            };
+            (found.len() > allowed.max(1)).then_some(found)
+        };
+        if let Some(found) = extras.iter().find_map(repeats) {
+            self.add_repeat(None, &found, found.len());
+        }
+    }
+
+    /// Adds effects that are one thing several times, as a duplicate or as a doubt.
+    pub(crate) fn add_repeat(&mut self, call: Option<usize>, found: &[Effect], count: usize) {
+        let left: Vec<_> = found.iter().filter(|effect| !effect.is_removed).collect();
+        let (Some(first), Some(last)) = (left.first(), left.last()) else {
+            return;
+        };
+        let keys: BTreeSet<_> = left.iter().map(|effect| effect.key()).collect();
+        let has_one_key = keys.len() == 1 && first.key().is_some() && left.len() > 1;
+        let repeat = left.iter().find(|effect| effect.key() != first.key()).or(left.get(1));
+        let duplicate = Duplicate {
+            call,
+            first: (*first).clone(),
+            repeat: (*repeat.unwrap_or(last)).clone(),
+            count,
+        };
+        match call {
+            Some(call) if first.change.action == Action::Unknown => {
+                self.doubt = Some(Doubt::UnknownWrite(call));
+                self.possible_duplicates.push(duplicate);
+            }
+            Some(call) if has_one_key && !first.is_modelled() && first.adds_up() => {
+                self.doubt = Some(Doubt::UnknownKey(call));
+                self.possible_duplicates.push(duplicate);
+            }
+            None if (has_one_key || first.change.action == Action::Unknown) && !first.is_modelled() => {
+                self.doubt = Some(Doubt::UnknownService(first.request.summary.endpoint.clone()));
+            }
+            Some(_)
+                if self
+                    .duplicates
+                    .iter()
+                    .any(|known| known.call == call && known.first.change.category <= first.change.category) => {}
+            _ => {
+                self.duplicates.retain(|known| call.is_none() || known.call != call);
+                self.duplicates.push(duplicate);
+            }
+        }
+    }
+}
+
+/// Returns the call whose last try was rejected for a key mismatch.
+fn rejected_call(baseline: &Baseline, run: &Run) -> Option<usize> {
+    let rejected = run.requests.iter().rfind(|request| request.summary.key_mismatch)?;
+    let nearest = baseline.nearest(rejected, &run.id);
+    let is_recovery = |request: &Arc<Request>| {
+        let is_answered = matches!(request.outcome, Some(Outcome::Accepted | Outcome::Replayed));
+        request.id > rejected.id && request.summary.key == rejected.summary.key && is_answered
+    };
+    let call = baseline.calls.iter().position(|call| nearest.contains(&call.position));
+    call.filter(|_| !run.requests.iter().any(is_recovery))
+}

@@ -1,0 +1,119 @@
+//! One scenario, as it was run and judged.
+
+use super::baseline::Baseline;
+use super::doubt::Doubt;
+use super::{Duplicate, Judgement, Loss, Verdict, judge};
+use crate::drill::observed::{Run, TryReason};
+use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
+
+/// A run of a scenario, its verdict, and what other runs add to that.
+#[derive(Clone, Debug)]
+pub(crate) struct ScenarioResult {
+    pub(crate) name: ScenarioName,
+    pub(crate) run: Run,
+    pub(crate) judgement: Judgement,
+    /// Whether it was run again, alone.
+    pub(crate) is_confirmed: bool,
+    /// Whether another run of the scenario had another verdict.
+    pub(crate) is_unsteady: bool,
+    /// Whether its duplicate appeared beside other events, and not in the run alone.
+    pub(crate) is_race: bool,
+    /// How two runs differed, if that leaves the scenario inconclusive.
+    pub(crate) disagreement: Option<String>,
+    /// What later events no longer did after it.
+    pub(crate) blockage: Option<Blockage>,
+}
+
+/// A call that later events no longer make, as behind a lock that a killed process has left.
+#[derive(Clone, Debug)]
+pub(crate) struct Blockage {
+    pub(crate) call: usize,
+    /// The scenarios that may have caused it instead.
+    pub(crate) other_suspects: Vec<ScenarioName>,
+}
+
+/// Why a scenario's fault did not happen as the scenario says.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Untried {
+    /// The client waited for the whole hold, and so never timed out.
+    ClientWaited,
+    /// The client gave up before the event came again.
+    ClientLeft,
+    /// The process that made the call outlived the kill.
+    SurvivedKill,
+    /// The late commit landed before the sweeper had looked.
+    LandedEarly,
+}
+
+impl ScenarioResult {
+    pub(crate) fn new(baseline: &Baseline, name: ScenarioName, run: Run) -> Self {
+        Self::judged(name, judge(baseline, name, &run), run)
+    }
+
+    pub(crate) fn judged(name: ScenarioName, judgement: Judgement, run: Run) -> Self {
+        Self {
+            name,
+            run,
+            judgement,
+            is_confirmed: false,
+            is_unsteady: false,
+            is_race: false,
+            disagreement: None,
+            blockage: None,
+        }
+    }
+
+    /// Returns the worse of two runs of one scenario that disagree.
+    pub(crate) fn unsteady(baseline: &Baseline, one: Self, other: Self) -> Self {
+        let mut worse = if other.verdict() < one.verdict() { other } else { one };
+        (worse.is_confirmed, worse.is_unsteady) = (true, true);
+        let text = format!(
+            "Two runs of {} ended differently: work was lost in one of them.",
+            worse.name
+        );
+        worse.disagreement = Some(text);
+        worse.judge_again(baseline);
+        worse
+    }
+
+    /// Judges the run as it stands now.
+    pub(crate) fn judge_again(&mut self, baseline: &Baseline) {
+        self.judgement = judge(baseline, self.name, &self.run);
+        if let Some(blockage) = &self.blockage {
+            self.judgement.loss = Some(Loss::LaterEvents(blockage.call));
+        } else if self.disagreement.is_some() && self.verdict() > Verdict::Inconclusive {
+            self.judgement.doubt = self.disagreement.clone().map(Doubt::Varies);
+        }
+    }
+
+    pub(crate) fn verdict(&self) -> Verdict {
+        self.judgement.verdict()
+    }
+
+    /// Iterates over what exists too often, including the repeats that are only a doubt.
+    pub(crate) fn repeats(&self) -> impl Iterator<Item = &Duplicate> {
+        let judgement = &self.judgement;
+        judgement.duplicates.iter().chain(&judgement.possible_duplicates)
+    }
+
+    /// Returns whether both calls of a duplicate are certain to belong to this run's event.
+    pub(crate) fn owns(&self, duplicate: &Duplicate) -> bool {
+        self.run.owns(&duplicate.first.request) && self.run.owns(&duplicate.repeat.request)
+    }
+
+    /// Returns why a run that found nothing does not count as a try of its scenario.
+    pub(crate) fn untried(&self) -> Option<Untried> {
+        let (run, scenario) = (&self.run, self.name.scenario);
+        if self.verdict() <= Verdict::Lost {
+            None
+        } else if scenario.redelivery == Redelivery::WhileHeld {
+            (!run.has_try(TryReason::WhileHeld)).then_some(Untried::ClientLeft)
+        } else if run.client_waited {
+            Some(Untried::ClientWaited)
+        } else if scenario.fault == Injection::Kill && run.survived_kill {
+            Some(Untried::SurvivedKill)
+        } else {
+            run.landed_before_sweep.then_some(Untried::LandedEarly)
+        }
+    }
+}

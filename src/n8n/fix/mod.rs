@@ -1,0 +1,13 @@
+//! `ackdrop fix`. `rounds` drills a workflow, hands its `findings` to `repair`, and drills the result. `proof` compares the two.
+
+mod findings;
+mod proof;
+mod repair;
+mod report;
+mod rounds;
+
+#[cfg(test)]
+pub(crate) use self::repair::{Findings, RepeatedWrite, Repetition};
+pub(crate) use self::repair::{GivenId, RepairError, RepairOptions, Store, UnclearId};
+pub(crate) use self::report::{RepairReport, RepairResult};
+pub(crate) use self::rounds::{FixError, FixJob};

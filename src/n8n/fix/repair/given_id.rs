@@ -1,0 +1,206 @@
+//! The expressions of `--id`, and which trigger each is for.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::expressions::{literal, reference};
+use super::{RepairError, RepeatedWrite, Repetition, event_id};
+use crate::drill::wording::in_quotes;
+use crate::n8n::analysis::{Guards, WorkflowSet};
+use crate::n8n::model::{GivenWorkflow, field_references};
+
+/// What differs between two deliveries of one event.
+pub(super) const UNSTABLE: [&str; 11] = [
+    "$execution",
+    "$now",
+    "$today",
+    "Date.now",
+    "new Date()",
+    "DateTime.now",
+    "DateTime.local",
+    "random",
+    "randomItem",
+    "$runIndex",
+    "submittedAt",
+];
+
+/// An id as JavaScript, in which `$json` is the event.
+#[derive(Clone, Debug)]
+pub(crate) struct GivenId(pub(super) String);
+
+impl std::str::FromStr for GivenId {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let text = text.trim().trim_start_matches('=').trim();
+        let (mut parts, mut values) = (Vec::new(), Vec::new());
+        let mut rest = text;
+        while let Some((before, after)) = rest.split_once("{{") {
+            let (inner, after) = after.split_once("}}").ok_or("a {{ has no }}")?;
+            parts.extend((!before.is_empty()).then(|| literal(before)));
+            parts.push(inner.trim().to_owned());
+            values.push(inner.trim());
+            rest = after;
+        }
+        let is_path =
+            text.starts_with(char::is_alphabetic) && text.chars().all(|c| c.is_alphanumeric() || "._".contains(c));
+        let script = match &parts[..] {
+            [] if is_path => format!("$json.{text}"),
+            [] => text.to_owned(),
+            [only] if rest.is_empty() => only.clone(),
+            // Without one of its values, or with only empty ones, there is no id.
+            _ => format!(
+                "([{0}].every(value => value != null) && [{0}].join('') ? [{1}, {2}].join('') : undefined)",
+                values.join(", "),
+                parts.join(", "),
+                literal(rest)
+            ),
+        };
+        let allowed = "write an expression for a field of the event, such as '$json.body.order_id', in single quotes";
+        match UNSTABLE.iter().find(|word| script.contains(*word)) {
+            Some(word) => Err(format!("{word} differs when the event comes again; {allowed}")),
+            None if script.is_empty() || script.starts_with('.') || script.contains("}}") => Err(allowed.to_owned()),
+            None => Ok(Self(script)),
+        }
+    }
+}
+
+impl GivenId {
+    pub(crate) fn script(&self) -> &str {
+        &self.0
+    }
+
+    /// Returns the nodes that it reads by name.
+    pub(crate) fn nodes(&self) -> Vec<String> {
+        let all = field_references(&self.0.as_str().into());
+        all.into_iter().filter_map(|reading| reading.node).collect()
+    }
+
+    /// Returns whether it reads only one row, as `$json` or from a node that has an item for each row.
+    pub(super) fn is_of_one_row(&self, has_rows: impl Fn(&str) -> bool) -> bool {
+        self.nodes().iter().all(|node| has_rows(node)) && !self.0.contains(".all(")
+    }
+
+    /// Returns it with a node's item in the place of `$json`.
+    pub(super) fn at(&self, item: &str) -> String {
+        self.0.replace("$json", &format!("{item}.json"))
+    }
+}
+
+impl GivenWorkflow {
+    /// Lets its sample events have the fields of these ids. Fails if one reads a node that it lacks.
+    pub(crate) fn expect_fields(&mut self, ids: &[GivenId]) -> Result<(), String> {
+        let graph = &mut self.source.graph;
+        graph.also_read = ids.iter().map(GivenId::script).collect();
+        let Some(missing) = ids
+            .iter()
+            .flat_map(GivenId::nodes)
+            .find(|node| graph.node(node).is_none())
+        else {
+            return Ok(());
+        };
+        let (node, file) = (in_quotes(&missing), crate::terminal::printable(&self.file));
+        Err(format!("--id reads the node {node}, which {file} does not have"))
+    }
+}
+
+/// Returns the script of an id without the check that an id of several parts has.
+pub(super) fn without_check(script: &str) -> &str {
+    let joined = script
+        .split_once(".join('') ? ")
+        .and_then(|(_, rest)| rest.strip_suffix(" : undefined)"));
+    joined.unwrap_or(script)
+}
+
+/// Says which of the given ids is for which trigger. Each may have other fields, so an id that names no node is only for triggers of one
+/// kind that lead to one write, and not for a trigger with a clear id while another lacks one.
+pub(super) fn by_trigger<'p>(
+    workflows: &WorkflowSet,
+    guards: Guards<'_>,
+    repeated: &'p [RepeatedWrite],
+    ids: &'p [GivenId],
+) -> Result<BTreeMap<&'p str, &'p GivenId>, RepairError> {
+    let (graph, mut given) = (guards.graph, BTreeMap::new());
+    let (general, named): (Vec<_>, Vec<_>) = ids.iter().partition(|id| id.nodes().is_empty());
+    let mut open = Vec::new();
+    for one in repeated {
+        let trigger = one.site.trigger.as_str();
+        match named.iter().find(|id| {
+            id.nodes()
+                .iter()
+                .all(|node| graph.reachable_from(trigger).contains(node.as_str()))
+        }) {
+            Some(id) => drop(given.insert(trigger, *id)),
+            None => open.push(one),
+        }
+    }
+    let trigger_of = |one: &RepeatedWrite| graph.get(&one.site.trigger);
+    let needs_id = |one: &RepeatedWrite| {
+        matches!(
+            one.how,
+            Repetition::SecondRun | Repetition::Sweeper(_) | Repetition::Resend(_)
+        )
+    };
+    let is_unclear = |one: &RepeatedWrite| {
+        let trigger_kind = workflows.trigger_kind(trigger_of(one));
+        event_id::find(guards, (&one.site.trigger, trigger_kind), &one.site.node, None).is_err()
+    };
+    for is_preferred in [&needs_id as &dyn Fn(&RepeatedWrite) -> bool, &is_unclear] {
+        if open.iter().any(|one| is_preferred(one)) {
+            open.retain(|one| is_preferred(one));
+        }
+    }
+    let are_alike = open.iter().all(|one| {
+        let is_shared = |other: &&RepeatedWrite| {
+            graph.reaches(&one.site.trigger, &other.site.node) && other.site.trigger == open[0].site.trigger
+        };
+        trigger_of(one)["type"] == trigger_of(open[0])["type"] && open.iter().any(is_shared)
+    });
+    let triggers: BTreeSet<_> = open.iter().map(|one| one.site.trigger.as_str()).collect();
+    match general[..] {
+        [] => {}
+        [id] if are_alike => given.extend(triggers.into_iter().map(|trigger| (trigger, id))),
+        _ => return Err(RepairError::AmbiguousId(triggers.into_iter().map(reference).collect())),
+    }
+    Ok(given)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::GivenId;
+
+    #[test]
+    fn naming_the_list_does_not_make_the_id_of_a_row_that_of_a_digest() {
+        let is_of_row = |text: &str| text.parse::<GivenId>().unwrap().is_of_one_row(|node| node == "Rows");
+        for text in ["$json.id", "$('Rows').item.json.id", "$('Rows').first().json.id"] {
+            assert!(is_of_row(text), "{text}");
+        }
+        for text in [
+            "$('Sum up').item.json.ids",
+            "$('Rows').all().map(row => row.json.id).join()",
+        ] {
+            assert!(!is_of_row(text), "{text}");
+        }
+    }
+
+    #[test]
+    fn an_id_may_be_written_in_each_usual_way_but_must_be_stable() {
+        let read = |text: &str| text.parse::<GivenId>().map(|id| id.at("E"));
+        for text in ["$json.body.a", "body.a", "{{ $json.body.a }}", "={{$json.body.a}}"] {
+            assert_eq!(read(text).unwrap(), "E.json.body.a", "{text}");
+        }
+        assert_eq!(
+            read("{{ $json.a }}-{{ $json.b }}").unwrap(),
+            "([E.json.a, E.json.b].every(value => value != null) && [E.json.a, E.json.b].join('') ? [E.json.a, '-', E.json.b, ''].join('') : undefined)"
+        );
+        for text in [
+            "$execution.id",
+            "{{ $now }}",
+            "Math.random()",
+            "",
+            ".body.a",
+            "{{ $json.a",
+        ] {
+            assert!(read(text).is_err(), "{text}");
+        }
+    }
+}

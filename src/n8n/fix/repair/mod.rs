@@ -1,0 +1,103 @@
+//! Patches the owner's workflow so that the writes which a drill saw twice happen once. Nothing here runs n8n.
+//!
+//! `planner` chooses the repair for each write. `event_id` finds what names an event, unless there is a `given_id`. `in_place` adds a key
+//! or an upsert, and `retries` removes blind retries. `claim` puts three nodes beside a write, and `logic` adds what they share, with the
+//! nodes of `tables`. `tools` moves the write of a model's tool to where it can have a claim, after `old_http_tool` has translated n8n's first kind. All edit the file through `canvas` and
+//! `expressions`.
+
+mod canvas;
+mod claim;
+mod event_id;
+mod expressions;
+mod given_id;
+mod in_place;
+mod logic;
+mod old_http_tool;
+mod planner;
+mod retries;
+mod tables;
+mod tools;
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+pub(crate) use self::event_id::UnclearId;
+pub(crate) use self::given_id::GivenId;
+pub(crate) use self::tables::Store;
+use crate::n8n::drill::Site;
+
+/// What the drills of a workflow have found so far.
+#[derive(Debug, Default)]
+pub(crate) struct Findings {
+    pub(crate) repeated: Vec<RepeatedWrite>,
+    /// The nodes that get a claim, because a smaller repair was not enough.
+    pub(crate) needs_claim: BTreeSet<String>,
+    /// The nodes after whose failure work is lost and nobody is told.
+    pub(crate) silent: BTreeSet<String>,
+}
+
+/// A write that a drill saw twice.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct RepeatedWrite {
+    pub(crate) site: Site,
+    pub(crate) how: Repetition,
+    /// The header in which its provider enforces a key.
+    pub(crate) key_header: Option<String>,
+    /// The nodes that made one item of several.
+    pub(crate) mergers: BTreeSet<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Repetition {
+    /// By Retry On Fail of this node.
+    Retry(String),
+    /// The workflow leads back to the write after an error.
+    Loop,
+    /// This other node sends the same after an error.
+    Resend(String),
+    /// A model calls this tool again after its error.
+    Tool(String),
+    /// Another execution makes the call again.
+    SecondRun,
+    /// A sweeper makes the call again, with a node of its own.
+    Sweeper(Site),
+}
+
+/// What the user has chosen.
+#[derive(Debug)]
+pub(crate) struct RepairOptions {
+    pub(crate) ids: Vec<GivenId>,
+    pub(crate) store: Store,
+}
+
+/// A patched workflow.
+#[derive(Debug)]
+pub(crate) struct Repair {
+    pub(crate) workflow: Value,
+    pub(crate) steps: Vec<RepairStep>,
+    /// What the owner must do besides.
+    pub(crate) notes: Vec<String>,
+}
+
+/// What was done about one node.
+#[derive(Clone, Debug)]
+pub(crate) struct RepairStep {
+    pub(crate) node: String,
+    /// `key`, `upsert`, `claim` or `no-retry`.
+    pub(crate) kind: &'static str,
+    pub(crate) text: String,
+}
+
+/// Why a workflow cannot be patched.
+#[derive(Debug)]
+pub(crate) enum RepairError {
+    /// All triggers that lack an id.
+    UnclearIds(Vec<UnclearId>),
+    /// An id names no node, and could be meant for any of these triggers, given as expressions.
+    AmbiguousId(Vec<String>),
+    /// Its settings do not let it call itself.
+    NoSelfCalls,
+    /// In this mode, expressions get items without `json` and `pairedItem`, which a claim reads.
+    CombinedBinaryMode,
+}

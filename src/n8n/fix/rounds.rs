@@ -1,0 +1,124 @@
+//! Drills a workflow, repairs it and drills the result, until a round changes nothing.
+
+use super::proof::Differences;
+use super::repair::{Findings, Repair, RepairError, RepairOptions};
+use super::report::RepairReport;
+use crate::drill::outcome::DrillOutcome;
+use crate::drill::verdict::Verdict;
+use crate::n8n::N8nError;
+use crate::n8n::analysis::WorkflowSet;
+use crate::n8n::drill::{DrilledTrigger, Series, SeriesResult, WorkflowAnalysis};
+use crate::n8n::model::GivenWorkflow;
+
+/// How often a workflow is repaired and drilled. One repair may uncover the next duplicate.
+const MAX_ROUNDS: usize = 3;
+
+/// Why a repair has no report.
+#[derive(Debug)]
+pub(crate) enum FixError {
+    Stopped,
+    Repair(RepairError),
+    N8n(N8nError),
+}
+
+/// One workflow to repair.
+pub(crate) struct FixJob<'j> {
+    /// It, and the workflows that run with it.
+    pub(crate) given: Vec<GivenWorkflow>,
+    /// Its position among those.
+    pub(crate) at: usize,
+    pub(crate) options: RepairOptions,
+    /// The name of the repaired file.
+    pub(crate) output: &'j str,
+}
+
+impl FixJob<'_> {
+    /// Returns the report, and the repaired workflow if anything was changed.
+    pub(crate) async fn run(
+        &self,
+        mut series: Series<'_>,
+    ) -> Result<(RepairReport, Option<serde_json::Value>), FixError> {
+        let original = series.n8n.workflows(self.given.clone());
+        series.for_repair = Some(Vec::new());
+        let before = self.drill(&series, &original).await?;
+        series.for_repair = Some(before.triggers.iter().map(|drilled| drilled.subject.clone()).collect());
+        let mut findings = Findings::default();
+        if before.set.verdict() == Verdict::Duplicate {
+            findings.add(analysed(&before));
+        }
+        let (mut notes, mut last) = (Vec::new(), None::<(Repair, SeriesResult)>);
+        for _ in 0..MAX_ROUNDS {
+            let repair = original
+                .repair(self.at, &findings, &self.options)
+                .map_err(FixError::Repair)?;
+            notes.clone_from(&repair.notes);
+            if repair.steps.is_empty() || last.as_ref().is_some_and(|(last, _)| last.workflow == repair.workflow) {
+                break;
+            }
+            series.say("Drilling the repaired workflow…".to_owned());
+            let mut given = self.given.clone();
+            given[self.at].replace(self.output, &repair.workflow);
+            let mut after = self.drill(&series, &series.n8n.workflows(given)).await?;
+            keep_unproven_branches(&before, &mut after);
+            findings.add(analysed(&after));
+            last = Some((repair, after));
+        }
+        let (mut steps, mut proof, mut workflow) = (Vec::new(), None, None);
+        if let Some((repair, after)) = last {
+            series.say("Comparing it with the original…".to_owned());
+            let compared = series
+                .stop
+                .run_until_cancelled(Differences::between(&series.server, &before, &after))
+                .await;
+            let differences = compared.ok_or(FixError::Stopped)?.map_err(FixError::N8n)?;
+            (steps, proof, workflow) = (repair.steps, Some((after.set, differences)), Some(repair.workflow));
+        }
+        Ok((
+            RepairReport {
+                before: before.set,
+                after: proof,
+                steps,
+                output: None,
+                notes,
+            },
+            workflow,
+        ))
+    }
+
+    async fn drill(&self, series: &Series<'_>, workflows: &WorkflowSet) -> Result<SeriesResult, FixError> {
+        let result = series.run(workflows, &[self.at], true).await.map_err(FixError::N8n)?;
+        if series.stop.is_cancelled() {
+            Err(FixError::Stopped)
+        } else {
+            Ok(result)
+        }
+    }
+}
+
+fn analysed(result: &SeriesResult) -> impl Iterator<Item = (&WorkflowAnalysis, &DrillOutcome)> {
+    result
+        .triggers
+        .iter()
+        .map(|drilled| (&*drilled.workflow.analysis, &drilled.outcome))
+}
+
+/// A drill leaves an inconclusive branch out, because no event may take it. One that had a duplicate before must count.
+fn keep_unproven_branches(before: &SeriesResult, after: &mut SeriesResult) {
+    for DrilledTrigger { subject, outcome, .. } in &after.triggers {
+        let mut earlier = before
+            .set
+            .drills()
+            .iter()
+            .filter(|(other, _)| other.is_same_branch(subject));
+        let had_duplicate = earlier.any(|(_, outcome)| outcome.verdict() == Verdict::Duplicate);
+        if had_duplicate
+            && !after
+                .set
+                .drills()
+                .iter()
+                .any(|(other, _)| other.is_same_branch(subject))
+        {
+            after.set.add(subject.clone(), outcome.clone());
+        }
+    }
+}
