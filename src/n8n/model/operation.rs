@@ -4,6 +4,7 @@ use super::catalog::NodeTypes;
 use super::node::Node;
 use super::node_table::NodeRow;
 use super::sql::Query;
+use crate::text::name_words;
 
 /// Parts of the URLs at which the scripted model responds.
 const MODEL_URLS: [&str; 12] = [
@@ -39,6 +40,14 @@ pub(crate) struct Operation {
 }
 
 impl Operation {
+    /// Returns the verb of each step in its name: `findOneAndUpdate` has `find` and `update`.
+    fn verbs(&self) -> Vec<String> {
+        let mut words = name_words(&self.name);
+        words.retain(|word| word != "batch" && word != "bulk");
+        let steps = words.split(|word| word == "and" || word == "or");
+        steps.filter_map(|step| step.first().cloned()).collect()
+    }
+
     /// Returns whether the drill may assume that its calls only read.
     pub(crate) fn is_lookup(&self) -> bool {
         LOOKUPS.iter().any(|verb| self.name.starts_with(verb)) && !self.row.writes.contains(&self.name)
@@ -66,7 +75,7 @@ impl Operation {
 
     /// Returns whether it changes something that exists.
     pub(crate) fn is_update(&self) -> bool {
-        self.row.updates.contains(&self.name) || self.name.to_lowercase().contains("up")
+        self.row.updates.contains(&self.name) || self.verbs().iter().any(|verb| verb == "update" || verb == "upsert")
     }
 
     pub(crate) fn adds(&self) -> bool {
@@ -134,4 +143,28 @@ pub(crate) fn asks_model(node: &Node) -> bool {
         node.is("openAiAssistant") || (node.is("openAi") && node.parameters()["resource"] == "assistant");
     let url = node.parameters()["url"].as_str().unwrap_or_default();
     is_assistant || MODEL_URLS.iter().any(|part| url.contains(part))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Operation;
+    use crate::n8n::model::node_table::row;
+
+    fn operation(name: &str) -> Operation {
+        Operation {
+            name: name.to_owned(),
+            row: row("mongoDb"),
+        }
+    }
+
+    #[test]
+    fn an_update_is_known_by_its_verb() {
+        for name in "update updateFile upsert batchUpdate appendOrUpdate findOneAndUpdate findOneAndReplace".split(' ')
+        {
+            assert!(operation(name).is_update(), "{name}");
+        }
+        for name in "upload lookup sendMediaGroup duplicate addToGroup addUpdate getRecentlyCreatedUpdated".split(' ') {
+            assert!(!operation(name).is_update(), "{name}");
+        }
+    }
 }
