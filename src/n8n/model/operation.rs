@@ -48,9 +48,14 @@ impl Operation {
         steps.filter_map(|step| step.first().cloned()).collect()
     }
 
+    fn has_only_verbs(&self, allowed: &[&str]) -> bool {
+        let verbs = self.verbs();
+        !verbs.is_empty() && verbs.iter().all(|verb| allowed.contains(&verb.as_str()))
+    }
+
     /// Returns whether the drill may assume that its calls only read.
     pub(crate) fn is_lookup(&self) -> bool {
-        LOOKUPS.iter().any(|verb| self.name.starts_with(verb)) && !self.row.writes.contains(&self.name)
+        self.has_only_verbs(&LOOKUPS) && !self.row.writes.contains(&self.name)
     }
 
     /// Returns whether it only reads. `action` is its description in n8n's editor.
@@ -58,10 +63,12 @@ impl Operation {
         if self.row.writes.contains(&self.name) {
             return false;
         }
-        let name = self.name.to_ascii_lowercase();
+        // A description begins with the verb of the first step only.
+        let is_described_as_read =
+            self.verbs().len() <= 1 && READING_ACTIONS.iter().any(|start| action.starts_with(start));
         self.row.reads.contains(&self.name)
-            || LOOKUPS.iter().chain(&READS).any(|verb| name.starts_with(verb))
-            || READING_ACTIONS.iter().any(|start| action.starts_with(start))
+            || self.has_only_verbs(&[&LOOKUPS[..], &READS].concat())
+            || is_described_as_read
     }
 
     pub(crate) fn is_list(&self) -> bool {
@@ -166,5 +173,24 @@ mod tests {
         for name in "upload lookup sendMediaGroup duplicate addToGroup addUpdate getRecentlyCreatedUpdated".split(' ') {
             assert!(!operation(name).is_update(), "{name}");
         }
+    }
+
+    #[test]
+    fn an_operation_only_reads_if_each_of_its_steps_does() {
+        for name in ["find", "getAll", "lookupByEmail", "searchAndList"] {
+            assert!(operation(name).is_read("") && operation(name).is_lookup(), "{name}");
+        }
+        for name in [
+            "findOneAndUpdate",
+            "findOneAndReplace",
+            "getOrCreate",
+            "listen",
+            "counterOffer",
+            "",
+        ] {
+            assert!(!operation(name).is_read("") && !operation(name).is_lookup(), "{name}");
+        }
+        assert!(operation("logo").is_read("Return a logo"));
+        assert!(!operation("getOrCreate").is_read("Get or create a meeting"));
     }
 }

@@ -44,11 +44,7 @@ fn ticket_workflow() -> WorkflowSet {
             "tickets",
             json!({"operation": "stamp", "queue": "new", "columns": {"value": {"state": "sent"}}}),
         ),
-        node(
-            "Archive",
-            "tickets",
-            json!({"operation": "getAndClose", "queue": "old"}),
-        ),
+        node("Archive", "tickets", json!({"operation": "getNext", "queue": "old"})),
     ];
     let to = |node: &str| json!({"main": [[{"node": node}]]});
     let file =
@@ -89,7 +85,7 @@ fn one_row_teaches_the_drill_a_node_type() {
 
     add_row(
         "tickets",
-        r#"{ store = ["queue"], reads = ["pull"], lists = ["pull"], writes = ["getAndClose"], updates = ["stamp"], event_id = "$json.code", sample = '{"code": "T-{run}"}' }"#,
+        r#"{ store = ["queue"], reads = ["pull"], lists = ["pull"], writes = ["getNext"], updates = ["stamp"], event_id = "$json.code", sample = '{"code": "T-{run}"}' }"#,
     );
     let (classes, sample, repairs) = what_is_known();
     let guard =
