@@ -14,7 +14,7 @@ use crate::n8n::model::{
 /// The values that forks compare are chosen so that the item reaches the nodes for which `is_target` holds.
 pub(crate) fn sample_item(graph: &Graph, name: &str, is_target: &dyn Fn(&str) -> bool) -> Value {
     let pinned = graph.pinned(name).next().map_or(Value::Null, with_fresh_ids);
-    complete_item(graph, name, required_fields(graph, name, is_target), pinned)
+    complete_item(graph, name, required_fields(graph, name, is_target), &pinned)
 }
 
 /// Returns the fields that forks, payments and scripts want in a node's item.
@@ -70,7 +70,7 @@ fn paths_read(graph: &Graph, reader: &str, parameters: &Value, name: &str) -> Ve
 }
 
 /// Adds to an item the fields of a sample, and then all that is read of a node. The first value of a field stays.
-pub(crate) fn complete_item(graph: &Graph, name: &str, mut item: Value, sample: Value) -> Value {
+pub(crate) fn complete_item(graph: &Graph, name: &str, mut item: Value, sample: &Value) -> Value {
     let (required, usual) = (item.clone(), usual_item(graph.get(name)));
     merge(&mut item, sample.clone());
     merge(&mut item, usual.clone());
@@ -87,7 +87,7 @@ pub(crate) fn complete_item(graph: &Graph, name: &str, mut item: Value, sample: 
     for (path, hint) in all {
         put(&mut item, &path, sample_value(&path, hint));
     }
-    keep_texts(&mut item, &sample);
+    keep_texts(&mut item, sample);
     // A text must stay if it decides the event's way, or if its service sends the same with many events, as Stripe does with `type`.
     let stays = |path: &[Step]| {
         let is_constant = |text: &Value| text.is_string() && !varies(text) && *text != sample_value(path, Hint::None);
@@ -115,7 +115,7 @@ fn add_split_lists(graph: &Graph, name: &str, item: &mut Value) {
             .map(|part| Step::Field(part.trim().to_owned()))
             .collect();
         let required = required_fields(graph, splitter, &|_| true);
-        let element = complete_item(graph, splitter, required, json!({"id": "{run}"})).to_string();
+        let element = complete_item(graph, splitter, required, &json!({"id": "{run}"})).to_string();
         let elements = ["{run}1", "{run}2"]
             .map(|run| serde_json::from_str::<Value>(&element.replace("{run}", run)).unwrap_or_default());
         put(item, &path, json!(elements));

@@ -210,7 +210,7 @@ fn row<'g>(guards: Guards<'g>, node: &'g str, filter: &Row, person: usize, is_ta
         let made = sample_value(&[Step::Field(column.clone())], Hint::None);
         put(&mut sample, &[Step::Field(column)], made);
     }
-    first = complete_item(graph, node, first, sample);
+    first = complete_item(graph, node, first, &sample);
     let (name, address) = PEOPLE[person % PEOPLE.len()];
     let own = first
         .to_string()
