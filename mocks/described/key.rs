@@ -151,13 +151,13 @@ impl KeySettings {
             .collect()
     }
 
-    /// Returns the header that takes the key, unless the file names another place for it.
+    /// Returns the header that takes the key, if any. A file's own `place` names one as "the X-Key header".
     pub(super) fn header_name(&self) -> Option<String> {
-        let is_only_place = self.place.is_none() && self.body.is_none();
-        self.header
-            .as_ref()
-            .filter(|_| is_only_place)
-            .map(|header| capitalized(&header.0))
+        match (&self.place, &self.body, &self.header) {
+            (Some(place), ..) => Some(place.strip_prefix("the ")?.strip_suffix(" header")?.to_owned()),
+            (None, None, Some(header)) => Some(capitalized(&header.0)),
+            _ => None,
+        }
     }
 
     /// Says where a client puts the key.
@@ -190,4 +190,25 @@ fn capitalized(header: &str) -> String {
             }
         })
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::KeySettings;
+
+    #[test]
+    fn the_header_of_a_key_is_the_one_that_its_place_names() {
+        for (settings, header) in [
+            ("header = 'x-key'", Some("X-Key")),
+            (
+                "value = 'body.id'\nplace = 'the X-Request-Id header'",
+                Some("X-Request-Id"),
+            ),
+            ("header = 'x-key'\nplace = 'the field nonce'", None),
+            ("body = '/id'", None),
+        ] {
+            let key: KeySettings = toml::from_str(settings).unwrap();
+            assert_eq!(key.header_name().as_deref(), header, "{settings}");
+        }
+    }
 }

@@ -59,6 +59,9 @@ impl Progress {
                 () = self.signals.next(), if !self.stop.is_cancelled() => self.stop.cancel(),
             }
         };
+        while let Ok(step) = self.received.try_recv() {
+            drop(self.show(step, console.err));
+        }
         drop(self.clear(console.err));
         result
     }
@@ -125,5 +128,28 @@ impl Progress {
         } else {
             Ok(())
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::{Console, DrillStep, Progress};
+
+    #[tokio::test]
+    async fn a_note_is_shown_even_if_the_drills_end_right_after_it() {
+        let (mut progress, mut err) = (Progress::new().unwrap(), Vec::new());
+        let mut console = Console {
+            out: &mut std::io::sink(),
+            err: &mut err,
+            input: &mut std::io::empty(),
+            env: &BTreeMap::new(),
+            color: false,
+        };
+        let steps = progress.steps.clone();
+        let drills = async { drop(steps.send(DrillStep::Note("[2/2] b.json".to_owned()))) };
+        progress.follow(drills, &mut console).await;
+        assert!(String::from_utf8(err).unwrap().contains("[2/2] b.json\n"));
     }
 }

@@ -203,9 +203,8 @@ fn repeat_of(cause: Cause, duplicate: &Duplicate, results: &[&ScenarioResult]) -
     })
 }
 
-/// Adds to an outcome what its target knows after the last run.
-pub(crate) fn ask_target(outcome: &mut DrillOutcome, target: &dyn Target) {
-    outcome.target_summary = target.summary();
+/// Adds to a final outcome its target's advice for each finding.
+pub(crate) fn collect_advice(outcome: &mut DrillOutcome, target: &dyn Target) {
     for repeat in findings(outcome).into_iter().filter_map(|finding| finding.repeat) {
         outcome.node_advice.insert(repeat, target.advice(repeat));
     }

@@ -21,7 +21,7 @@ use super::session::{Pace, Session};
 use crate::client::ModelSession;
 use crate::drill::assumption::is_excused;
 use crate::drill::error::DrillError;
-use crate::drill::findings::ask_target;
+use crate::drill::findings::collect_advice;
 use crate::drill::observed::{EndKind, RunFailure};
 use crate::drill::options::DrillOptions;
 use crate::drill::outcome::{DirectConnections, DrillOutcome, network};
@@ -102,7 +102,7 @@ pub(crate) async fn run(
     crate::drill::tests::recording::note_scenarios(&outcome);
     outcome.restore_duplicates();
     let closing_doubt = outcome.judge_closing_runs();
-    ask_target(&mut outcome, &*options.target);
+    outcome.target_summary = options.target.summary();
     let blocked = outcome.direct.undeclared(options);
     let doubt = match (ended, rejections) {
         (Ok(()), Ok(rejections)) => {
@@ -124,6 +124,7 @@ pub(crate) async fn run(
     };
     outcome.doubt = doubt;
     outcome.judge_again(|_| {});
+    collect_advice(&mut outcome, &*options.target);
     Ok(outcome)
 }
 

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::recording::{RecordedResult, RecordedRuns};
 use crate::client::SuiteClient;
-use crate::drill::findings::ask_target;
+use crate::drill::findings::collect_advice;
 use crate::drill::options::DrillOptions;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::plan::Plan;
@@ -102,7 +102,7 @@ pub(crate) fn replay(
     outcome.judge_again(|_| {});
     outcome.restore_duplicates();
     let closing_doubt = outcome.judge_closing_runs();
-    ask_target(&mut outcome, &*options.target);
+    outcome.target_summary = options.target.summary();
     outcome.doubt = outcome
         .target_summary
         .doubt
@@ -110,6 +110,7 @@ pub(crate) fn replay(
         .map(Doubt::Replaced)
         .or(closing_doubt);
     outcome.judge_again(|_| {});
+    collect_advice(&mut outcome, &*options.target);
     outcome
 }
 
