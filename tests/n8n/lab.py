@@ -22,7 +22,7 @@ from ports import free_port
 
 HERE = pathlib.Path(__file__).parent
 SOURCE = HERE.parent.parent / 'docker' / 'n8n'
-NODE_PATCH = HERE.resolve().parent.parent / 'src' / 'n8n' / 'loopback.cjs'
+NODE_PATCH = HERE.resolve().parent.parent / 'src' / 'n8n' / 'runtime' / 'loopback.cjs'
 OWNER = {'emailOrLdapLoginId': 'owner@n8n.test', 'password': 'Lab-Passw0rd'}
 # Where the lab without Docker listens, and the variables that choose other ports.
 USUAL = {'n8n': ('N8N_PORT', 5678), 'http': ('HTTP_PORT', 8080), 'smtp': ('SMTP_PORT', 1025), 'postgres': ('POSTGRES_PORT', 54329)}
