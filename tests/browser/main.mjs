@@ -231,6 +231,7 @@ check('a drill in a scope counts there alone, and is stopped', { waits: true }, 
   });
   await drill(page, slow, { jobs: 1 });
   while (lost < 2) await page.waitForTimeout(50);
+  await page.locator('#stop:focus').waitFor();
   await page.keyboard.press('Enter');
   await see(page, 'the drill ended early');
   await see(page, '? Inconclusive', '.first');
