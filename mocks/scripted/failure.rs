@@ -69,7 +69,7 @@ pub(super) fn has_failed_request(tx: &Tx<'_>, run: Option<&DrillRun>, tool: &str
     };
     let (attempts, ..) = context.ledger.changed_since(call.revision, MAX_ATTEMPTS, is_since_call);
     let own = context.ledger.entry(context.id);
-    let is_earlier_try = |entry: &Entry| own.as_ref().is_some_and(|own| is_turn_like(own, entry));
+    let is_earlier_try = |entry: &Entry| own.as_ref().is_some_and(|own| is_turn_like(own, entry, tool));
     let has_fault = |entry: &Entry| match run {
         Some(run) => run.faults.contains(&entry.id),
         None => !entry.fired.is_empty() || entry.outcome == Some(Outcome::Refused),
@@ -91,10 +91,12 @@ pub(super) fn has_failed_request(tx: &Tx<'_>, run: Option<&DrillRun>, tool: &str
     })
 }
 
-/// Returns whether an attempt asks the same model for a turn with tools. A request without tools is one that a tool makes.
-fn is_turn_like(turn: &Entry, other: &Entry) -> bool {
+/// Returns whether an attempt asks the same model for a turn with this tool. Any other is one that the tool makes, as an agent does that
+/// is itself a tool.
+fn is_turn_like(turn: &Entry, other: &Entry, tool: &str) -> bool {
     let body = other.request.as_ref().and_then(StoredBody::content);
-    is_same_operation(turn, other) && body.is_none_or(|body| memchr::memmem::find(&body, b"\"tools\"").is_some())
+    let has = |body: &[u8], name: &str| memchr::memmem::find(body, format!("\"{name}\"").as_bytes()).is_some();
+    is_same_operation(turn, other) && body.is_none_or(|body| has(&body, "tools") && has(&body, tool))
 }
 
 fn is_same_operation(first: &Entry, second: &Entry) -> bool {
