@@ -1,4 +1,4 @@
-//! Durations as users write them: `250ms`, `2s`, `5m`, `1h`.
+//! Durations as users write them: `250ms`, `2s`, `5m`, `1h`, `7d`.
 
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ pub fn parse(text: &str) -> Result<Duration, &'static str> {
         "s" => 1_000,
         "m" => 60_000,
         "h" => 3_600_000,
+        "d" => 86_400_000,
         _ => return Err("is not a duration: a whole number and a unit"),
     };
     if number.is_empty() {
@@ -48,6 +49,7 @@ mod tests {
         assert_eq!(millis("2s"), Ok(2_000));
         assert_eq!(millis("5m"), Ok(300_000));
         assert_eq!(millis("1h"), Ok(3_600_000));
+        assert_eq!(millis("7d"), Ok(604_800_000));
         assert_eq!(millis("8760h"), Ok(31_536_000_000));
     }
 
@@ -61,7 +63,7 @@ mod tests {
             "1.5s",
             "2 s",
             "2S",
-            "2d",
+            "2w",
             "8761h",
             "99999999999999999999h",
         ] {

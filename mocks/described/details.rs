@@ -18,6 +18,8 @@ impl DescribedProvider {
         RequestDetails {
             key_place: self.key_settings(call).map(KeySettings::place),
             key_header: self.key_settings(call).and_then(KeySettings::header_name),
+            key_life: self.key_settings(call).map(KeySettings::life),
+            can_decline: route.is_some_and(|route| route.decline.is_some()),
             service: description.title.clone(),
             advice: route.and_then(|route| route.advice.clone()),
             is_removal: route

@@ -160,6 +160,10 @@ impl KeySettings {
         }
     }
 
+    pub(super) fn life(&self) -> time::Duration {
+        self.life.0
+    }
+
     /// Says where a client puts the key.
     pub(super) fn place(&self) -> String {
         match (&self.place, &self.body, &self.header) {

@@ -179,6 +179,12 @@ impl Provider for DescribedProvider {
         self.refusal(call).refuse(refusal.status, &values)
     }
 
+    fn decline(&self, _: &mut Tx<'_>, _: &HttpRequest, call: &DescribedCall) -> Reply {
+        let values = context! { message => "The payment was declined.", ..call.values.clone() };
+        let decline = self.route_of(call).and_then(|route| route.decline.as_ref());
+        decline.unwrap_or(self.refusal(call)).refuse(None, &values)
+    }
+
     fn saves_answer(&self, call: &DescribedCall, status: u16) -> bool {
         let keep = self.key_settings(call).map(|settings| settings.keep);
         status < 300 || keep == Some(KeptAnswers::All)

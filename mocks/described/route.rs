@@ -67,6 +67,8 @@ pub(super) struct Route {
     pub(super) responses: Vec<ConditionalAnswer>,
     /// The refusal, if it is not that of the other routes.
     pub(super) refusal: Option<Answer>,
+    /// The response to a payment that is declined.
+    pub(super) decline: Option<Answer>,
     pub(super) not_found: Option<Answer>,
 
     pub(super) collection: Option<Spanned<String>>,

@@ -16,6 +16,11 @@ use crate::store::random_id;
 
 /// How long an idempotency record is kept.
 const KEPT: Duration = Duration::hours(24);
+
+/// Returns how long the key of a call is kept.
+pub(super) fn key_life(call: &StripeCall) -> Duration {
+    if call.v2 { v2::KEPT } else { KEPT }
+}
 /// The longest idempotency key, in characters.
 const MAX_KEY: usize = 255;
 /// The parameter with which client-side code proves access to an object.
@@ -56,7 +61,7 @@ pub(crate) fn identify(request: &HttpRequest) -> Identification<StripeCall> {
         value: Arc::clone(value),
         fingerprint: *request_hash,
         endpoint: request.path.as_str().into(),
-        kept: if call.v2 { v2::KEPT } else { KEPT },
+        kept: key_life(&call),
     });
     let writes = is_executed && request.operation.kind == OperationKind::Write;
     let correlation = || Correlation {

@@ -8,6 +8,7 @@ use time::{Duration, OffsetDateTime};
 
 use super::call::SECRET;
 use super::cards::Card;
+use super::declines::{self, Decline};
 use super::due::{self, WorkKind};
 use super::error::{StripeError, StripeResult};
 use super::events;
@@ -86,6 +87,11 @@ pub(crate) struct CardPayer {
 }
 
 impl Context<'_, '_> {
+    /// Returns the decline that every card gets in this call, if a drill has asked for one.
+    pub(crate) fn forced_decline(&self) -> Option<&'static Decline> {
+        self.tx.declines_cards.then_some(&declines::GENERIC)
+    }
+
     /// Creates the id of a new object.
     pub(crate) fn new_id(&mut self, prefix: &str) -> Arc<str> {
         self.ids.made(prefix).unwrap_or_else(|| self.tx.new_id(prefix))

@@ -63,6 +63,14 @@ use params::Params;
 use routes::MatchedRoute;
 pub use webhooks::StripeWebhooks;
 
+/// The operations that respond with a 402 if the card is declined. A new subscription becomes incomplete instead.
+const DECLINED_OPERATIONS: [&str; 4] = [
+    "charges.create",
+    "invoices.pay",
+    "payment_intents.confirm",
+    "payment_intents.create",
+];
+
 const SEARCH_LAG: &str = "stripe_search_lag";
 
 const SETTINGS: &[ProviderSetting] = &[ProviderSetting {
@@ -103,8 +111,11 @@ impl Provider for Stripe {
         call::identify(request)
     }
 
-    fn describe(&self, _: &HttpRequest, _: &StripeCall) -> RequestDetails {
+    fn describe(&self, request: &HttpRequest, call: &StripeCall) -> RequestDetails {
         RequestDetails {
+            key_life: Some(call::key_life(call)),
+            can_decline: self.can_decline(request),
+            has_later_work: true,
             key_place: Some("the Idempotency-Key header".to_owned()),
             key_header: Some("Idempotency-Key".to_owned()),
             search_lags: true,
@@ -150,6 +161,21 @@ impl Provider for Stripe {
         }
     }
 
+    fn decline(&self, tx: &mut Tx<'_>, request: &HttpRequest, call: &StripeCall) -> Reply {
+        if !self.can_decline(request) {
+            return self.refuse(
+                request,
+                call,
+                &InjectedRefusal {
+                    status: None,
+                    code: None,
+                },
+            );
+        }
+        tx.declines_cards = true;
+        self.handle(tx, request, call)
+    }
+
     fn saves_answer(&self, call: &StripeCall, status: u16) -> bool {
         response::is_kept(call, status)
     }
@@ -174,6 +200,10 @@ impl HttpProvider for Stripe {
 }
 
 impl Stripe {
+    fn can_decline(&self, request: &HttpRequest) -> bool {
+        DECLINED_OPERATIONS.contains(&self.route(&request.method, &request.path).name)
+    }
+
     /// Executes a call. All checks that need no state come first.
     fn carry_out(
         &self,

@@ -20,7 +20,7 @@ use super::{AdminContext, AdminError};
 use crate::client::SuiteClient;
 use crate::deliver::{DeliveryTarget, SendErrorKind};
 use crate::drill::error::DrillError;
-use crate::drill::options::{DrillOptions, HOLD_LIMIT, JOBS, QUIET, TIMEOUT, flags};
+use crate::drill::options::{ClockAccess, DrillOptions, HOLD_LIMIT, JOBS, QUIET, TIMEOUT, flags};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::runner;
 use crate::drill::runner::DrillStep;
@@ -81,6 +81,9 @@ struct DrillRequest {
     model_retry: Option<bool>,
     #[serde(default)]
     model_tools: Vec<String>,
+    redeliver_after: Option<String>,
+    #[serde(default)]
+    advance_clock: bool,
 }
 
 impl DrillRegistry {
@@ -264,8 +267,15 @@ impl DrillRequest {
             },
             sign: None,
         };
+        let redeliver_after = time("redeliver_after", &self.redeliver_after, Duration::ZERO)?;
         Ok(DrillOptions {
             flags,
+            clock: if self.advance_clock {
+                ClockAccess::Granted
+            } else {
+                ClockAccess::Denied
+            },
+            redeliver_after: self.redeliver_after.as_ref().map(|_| redeliver_after),
             quiet: time("quiet", &self.quiet, QUIET)?,
             timeout,
             hold_limit: time("hold_limit", &self.hold_limit, HOLD_LIMIT)?,

@@ -31,6 +31,7 @@ enum ReleaseAction {
     Drop,
     Error,
     Refuse,
+    Decline,
     Outlast,
 }
 
@@ -66,8 +67,9 @@ pub(super) async fn release(
             "`{id}` is held before its commit: there is no answer to truncate"
         )));
     }
-    if held.point == FaultPoint::After && matches!(fault, Some(ReleaseFault::Refuse(_) | ReleaseFault::Outlast)) {
-        let text = format!("`{id}` is held after its commit; `refuse` and `outlast` are for holds before it");
+    if held.point == FaultPoint::After && fault.is_some_and(|fault| !matches!(fault, ReleaseFault::Error(_))) {
+        let text =
+            format!("`{id}` is held after its commit; `decline`, `refuse` and `outlast` are for holds before it");
         return Err(AdminError::bad(text));
     }
     let released = match fault {
@@ -89,7 +91,7 @@ pub(super) async fn release_all(
     let scope = params.scope()?;
     let scope = scope.as_ref().map(|s| s.as_str());
     let (release, None) = ReleaseRequest::read(&body)? else {
-        let text = "`error`, `refuse` and `outlast` are for one hold, as in POST /_holds/h1/release";
+        let text = "`decline`, `error`, `refuse` and `outlast` are for one hold, as in POST /_holds/h1/release";
         return Err(AdminError::bad(text));
     };
     if matches!(release, Release::Drop(LossKind::Truncate { .. })) {
@@ -125,6 +127,7 @@ impl ReleaseRequest {
             (ReleaseAction::Error, status) => Ok(Some(ReleaseFault::Error(status))),
             (ReleaseAction::Refuse, status) => Ok(Some(ReleaseFault::Refuse(status))),
             (_, Some(_)) => Err("`status` goes with `\"then\": \"error\"` or `\"refuse\"`".into()),
+            (ReleaseAction::Decline, None) => Ok(Some(ReleaseFault::Decline)),
             (ReleaseAction::Outlast, None) => Ok(Some(ReleaseFault::Outlast)),
             (ReleaseAction::Answer | ReleaseAction::Drop, None) => Ok(None),
         }

@@ -165,7 +165,7 @@ pub(super) fn routes() -> Vec<Route> {
             .query(IN_SCOPE)
             .json(S::OK, DRILLS),
         post("/_drills", drills::start)
-            .about("Runs a workflow again and again, with one failure each time")
+            .about("Runs a workflow again and again, with other failures each time")
             .query(IN_SCOPE)
             .body(NEW_DRILL)
             .json(S::ACCEPTED, DRILL)

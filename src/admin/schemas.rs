@@ -18,7 +18,7 @@ const LOSS: Type = Word(|| vec!["close", "reset", "hang", "truncate"]);
 const POINT: Type = Word(|| vec!["before", "after"]);
 /// The name of a scope.
 pub(super) const SCOPE: Type = Pattern("^[A-Za-z0-9._-]{1,64}$");
-const DURATION: Type = Pattern("^[0-9]{1,15}(ms|s|m|h)$");
+const DURATION: Type = Pattern("^[0-9]{1,15}(ms|s|m|h|d)$");
 const TEXTS: Type = List(&Text);
 const ONE_OR_MORE_TEXTS: Type = Either(&[Text, TEXTS]);
 
@@ -47,6 +47,7 @@ const FIRED_RULE: Type = object!("FiredRule" { rule: Text, mode: Text, how: Opti
 const SUMMARY: Type = object!("Summary" {
     service: Text, transport: Word(|| vec!["http", "smtp", "sql", "tcp"]), endpoint: Text, fields: Map(&Text), key: OrNull(&Text),
     key_place: OrNull(&Text), key_header: OrNull(&Text), key_mismatch: Flag, advice: OrNull(&Text), modelled: Flag, search_lags: Flag,
+    key_life: OrNull(&Count), can_decline: Flag, has_later_work: Flag, cancels: TEXTS,
     model: Optional(&object! {
         tools: TEXTS, follows: OrNull(&Text), calls: OrNull(&Text), is_retry: Flag, may_retry: Flag, shows_run: Flag,
     }),
@@ -105,7 +106,7 @@ pub(super) const HOLD: Type = object!("Hold" {
 pub(super) const HOLDS: Type = object! { holds: List(&HOLD) };
 pub(super) const RELEASED: Type = object! { released: List(&HOLD) };
 pub(super) const RELEASE: Type = Optional(&object!("Release" {
-    then: Optional(&Word(|| vec!["answer", "drop", "error", "refuse", "outlast"])), how: OptionalOrNull(&LOSS),
+    then: Optional(&Word(|| vec!["answer", "drop", "error", "refuse", "decline", "outlast"])), how: OptionalOrNull(&LOSS),
     bytes: OptionalOrNull(&Count), status: OptionalOrNull(&Count),
 }));
 
@@ -154,7 +155,8 @@ pub(super) const NEW_DRILL: Type = object!("NewDrill" {
     url: Text, body: Optional(&Any), method: OptionalOrNull(&Text), headers: Optional(&Map(&Any)), quiet: OptionalOrNull(&DURATION),
     timeout: OptionalOrNull(&DURATION), once: Optional(&Flag), only: Optional(&TEXTS), skip: Optional(&TEXTS),
     assume: Optional(&TEXTS), hold_limit: OptionalOrNull(&DURATION), jobs: OptionalOrNull(&Count),
-    model_retry: OptionalOrNull(&Flag), model_tools: Optional(&TEXTS),
+    model_retry: OptionalOrNull(&Flag), model_tools: Optional(&TEXTS), redeliver_after: OptionalOrNull(&DURATION),
+    advance_clock: Optional(&Flag),
 });
 const VERDICT: Type = Word(|| vec!["duplicate", "inconclusive", "lost", "safe"]);
 pub(super) const DRILL: Type = object!("Drill" {
@@ -165,7 +167,7 @@ pub(super) const DRILL: Type = object!("Drill" {
         remarks: List(&object! { label: Text, text: Text }),
         findings: List(&object! {
             verdict: VERDICT, category: Text, calls: List(&Count), title: Text, why: Text, fix: Text, assume: OrNull(&Text),
-            scenarios: TEXTS, repeat: Text,
+            scenarios: TEXTS, repeat: Text, history: TEXTS,
         }),
         table: object! {
             columns: TEXTS,
@@ -178,9 +180,11 @@ pub(super) const DRILL: Type = object!("Drill" {
         },
         error: Optional(&Text), sentence: Text, too_often: TEXTS, not_tried: TEXTS, failed: Count, others: Count, date: Text,
         calls: List(&object! { call: Count, operation: Text, name: Text, normal: Count, endpoint: Text }),
+        reads: List(&object! { read: Count, name: Text }), warnings: Optional(&List(&object! { text: Text, scenarios: TEXTS })),
         cells: List(&object! {
             call: OrNull(&Count), fault: Text, count: OrNull(&Count), counts: List(&Count), note: Text, failed: Flag, unsteady: Flag,
             tried: Flag, again: OrNull(&Text), repeat: Text, verdict: VERDICT, review: Flag, extras: TEXTS,
+            read: OrNull(&Count),
         }),
         reasons: List(&object! { call: Count, why: Text, change: Text }),
     }),

@@ -18,6 +18,9 @@ use crate::faults::{DeliveryFault, FaultAction, FaultDecision, FaultPoint, Injec
 use crate::ledger::{FiredRule, rfc3339};
 use crate::store::{AttemptDecision, AttemptHandle, Stale, Tx};
 
+/// The code of a refusal that asks for the provider's own form of a declined payment.
+pub(super) const DECLINE: &str = "decline";
+
 /// How an attempt goes on after a rule that fired before the commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BeforeCommit {
@@ -140,6 +143,10 @@ impl Pipeline {
                 PauseEnd::Continue | PauseEnd::Fault(ReleaseFault::Outlast) => BeforeCommit::Continue,
                 PauseEnd::Fault(ReleaseFault::Error(status)) => BeforeCommit::Gateway(with_status(status)),
                 PauseEnd::Fault(ReleaseFault::Refuse(status)) => BeforeCommit::Refuse(with_status(status)),
+                PauseEnd::Fault(ReleaseFault::Decline) => BeforeCommit::Refuse(InjectedResponse {
+                    code: Some(DECLINE.into()),
+                    ..with_status(None)
+                }),
                 PauseEnd::Drop(how) => BeforeCommit::Fail(how),
                 PauseEnd::ClientLeft => BeforeCommit::ClientLeft,
                 PauseEnd::WorldReset => BeforeCommit::WorldReset,
@@ -163,6 +170,7 @@ impl Pipeline {
                 PauseEnd::Fault(ReleaseFault::Error(status) | ReleaseFault::Refuse(status)) => {
                     AfterCommit::Error(with_status(status))
                 }
+                PauseEnd::Fault(ReleaseFault::Decline) => AfterCommit::Error(with_status(None)),
                 PauseEnd::Drop(how) => AfterCommit::Drop(how),
                 PauseEnd::ClientLeft => AfterCommit::ClientLeft,
                 PauseEnd::WorldReset => AfterCommit::WorldReset,

@@ -27,6 +27,11 @@ pub trait AttemptHandler: Send + Sync + 'static {
     /// Returns the error that a gateway in front of the provider would send.
     fn gateway(&self, refusal: &InjectedRefusal) -> Reply;
 
+    /// Lets the commit decline the payment. Returns false if the provider has no such step, so that the request is refused instead.
+    fn decline(&mut self) -> bool {
+        false
+    }
+
     /// Keeps an injected refusal for the commit if the provider saves such an answer under the key; otherwise returns it.
     fn keep(&mut self, refusal: Reply) -> Option<Reply> {
         Some(refusal)

@@ -65,6 +65,8 @@ pub(crate) enum ReleaseFault {
     Error(Option<u16>),
     /// The provider rejects the request, with this status or its usual one.
     Refuse(Option<u16>),
+    /// The provider declines the payment.
+    Decline,
     /// The attempt is held again, and stays held when its client disconnects.
     Outlast,
 }
@@ -172,7 +174,7 @@ impl HoldRegistry {
         self.lock().held.get(&number)?.fault.set(fault).ok()?;
         match fault {
             ReleaseFault::Outlast => self.release(id, Release::Answer),
-            ReleaseFault::Error(_) | ReleaseFault::Refuse(_) => self.release(id, Release::Drop(LossKind::Close)),
+            _ => self.release(id, Release::Drop(LossKind::Close)),
         }
     }
 

@@ -20,6 +20,8 @@ pub(super) struct MockHandler<P: Provider> {
     identified: Identification<P::Call>,
     /// The refusal that a fault rule demands instead of the real answer. It is saved under the key, as the provider would do.
     injected: Option<Reply>,
+    /// Whether a fault demands that the payment is declined.
+    is_declined: bool,
     details: Option<Arc<RequestDetails>>,
     /// What the provider found out in the last transaction.
     findings: Mutex<Option<Box<Findings>>>,
@@ -73,6 +75,7 @@ impl<P: Provider> MockHandler<P> {
             facts,
             identified,
             injected: None,
+            is_declined: false,
             details,
             findings: Mutex::default(),
         }
@@ -134,6 +137,7 @@ impl<P: Provider> MockHandler<P> {
         let is_unchanged = !findings.unchanged.is_empty();
         if let Some(details) = &self.details {
             let _ = details.unchanged.set(findings.unchanged);
+            let _ = details.cancels.set(findings.cancels);
             let _ = details.stored_emails.set(findings.emails);
             if let Some(turn) = findings.model_turn {
                 let _ = details.model_turn.set(turn);
@@ -157,7 +161,7 @@ impl<P: Provider> MockHandler<P> {
         }
         let Some(key) = &identified.key else {
             tx.enter(&identified.partition);
-            let reply = provider.handle(tx, request, call);
+            let reply = self.handle(tx);
             return Some(self.executed(tx, reply));
         };
         match idempotency::check_key(tx, key, attempt) {
@@ -184,12 +188,21 @@ impl<P: Provider> MockHandler<P> {
         }
         tx.enter(&identified.partition);
         let injected_refusal = self.injected.clone();
-        let reply = injected_refusal.unwrap_or_else(|| provider.handle(tx, request, call));
+        let reply = injected_refusal.unwrap_or_else(|| self.handle(tx));
         if provider.saves_answer(call, reply.status) {
             idempotency::record(tx, key, &reply, provider.reference(call));
         }
         idempotency::release_key(tx, key, attempt);
         Some(self.executed(tx, reply))
+    }
+
+    fn handle(&self, tx: &mut Tx<'_>) -> Reply {
+        let (request, call) = (&self.facts.whole.request, &self.identified.call);
+        if self.is_declined {
+            self.provider.decline(tx, request, call)
+        } else {
+            self.provider.handle(tx, request, call)
+        }
     }
 
     fn refused(&self, reply: Reply) -> Committed {
@@ -236,6 +249,11 @@ impl<P: Provider> AttemptHandler for MockHandler<P> {
 
     fn gateway(&self, refusal: &InjectedRefusal) -> Reply {
         self.provider.gateway(refusal)
+    }
+
+    fn decline(&mut self) -> bool {
+        self.is_declined = true;
+        true
     }
 
     fn keep(&mut self, refusal: Reply) -> Option<Reply> {

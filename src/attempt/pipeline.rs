@@ -158,6 +158,9 @@ impl<E: AttemptHandler> AttemptRun<E> {
 
     /// Refuses the request as the provider would. If the provider saves such an answer under the key, it goes through the commit.
     async fn refuse(mut self: Box<Self>, answer: &InjectedResponse) {
+        if answer.code.as_deref() == Some(fault::DECLINE) && self.handler.decline() {
+            return self.commit(None).await;
+        }
         let reply = overridden(self.handler.refuse(&refusal(answer)), answer);
         let Some(reply) = self.handler.keep(reply) else {
             return self.commit(None).await;

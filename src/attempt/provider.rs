@@ -253,6 +253,19 @@ pub trait Provider: Send + Sync + 'static {
         json_error(status, "The request was refused.", refusal.code.as_deref())
     }
 
+    /// Handles a call whose payment is declined. By default it refuses the call.
+    fn decline(&self, tx: &mut Tx<'_>, request: &Self::Request, call: &Self::Call) -> Reply {
+        let _ = tx;
+        self.refuse(
+            request,
+            call,
+            &InjectedRefusal {
+                status: None,
+                code: None,
+            },
+        )
+    }
+
     /// Returns whether the provider saves an answer with this status under the key of the call. By default it saves successes.
     fn saves_answer(&self, call: &Self::Call, status: u16) -> bool {
         let _ = call;

@@ -22,7 +22,7 @@ pub(super) use self::fix_arguments::Fix;
 use self::progress::Progress;
 use self::server::{ProcessSetup, UsedServer};
 use super::{CommandError, CommandOutcome, Console};
-use crate::drill::options::{DrillOptions, flags};
+use crate::drill::options::{ClockAccess, DrillOptions, flags};
 use crate::drill::outcome::network;
 use crate::drill::runner::run_to_outcome;
 use crate::drill::set::{DrillSet, Subject};
@@ -115,6 +115,12 @@ impl Drill {
         });
         let mut options = DrillOptions {
             is_private: server.own.is_some() && !matches!(drilled, Drilled::Url(_)),
+            clock: match (&server.own, self.advance_clock) {
+                (Some(_), _) => ClockAccess::Owned,
+                (None, true) => ClockAccess::Granted,
+                (None, false) => ClockAccess::Denied,
+            },
+            redeliver_after: self.redeliver_after,
             quiet: self.quiet,
             timeout: self.timeout,
             hold_limit: self.hold_limit,

@@ -100,7 +100,7 @@ pub enum Command {
 /// A command for a running suite.
 #[derive(Debug, Subcommand)]
 pub enum SuiteCommand {
-    /// Find out where your workflow does something twice: it runs again and again, with one failure each time
+    /// Find out where your workflow does something twice: it runs again and again, with other failures each time
     Drill(Box<drill::Drill>),
     /// Print the variables that point a program at ackdrop, or run one with them
     Env(env::Env),

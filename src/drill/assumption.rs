@@ -23,14 +23,20 @@ pub(crate) enum Assumed {
     Repeatable,
     /// No queue runs the job again after the call has failed.
     NotRetried,
+    /// A message there with other content than the baseline's tells a person of a problem.
+    Alert,
+    /// Such a message is the baseline's message again, in other words.
+    Retry,
 }
 
-const KINDS: [(&str, Assumed); 5] = [
+const KINDS: [(&str, Assumed); 7] = [
     ("read-only", Assumed::ReadOnly),
     ("idempotent", Assumed::Idempotent),
     ("key-enforced", Assumed::KeyEnforced),
     ("repeatable", Assumed::Repeatable),
     ("not-retried", Assumed::NotRetried),
+    ("alert", Assumed::Alert),
+    ("retry", Assumed::Retry),
 ];
 
 impl Assumption {

@@ -1,4 +1,4 @@
-//! `ackdrop drill`: runs the user's workflow again and again, with one failure each time, and judges what exists at the end.
+//! `ackdrop drill`: runs the user's workflow again and again, with other failures each time, and judges what exists at the end.
 //!
 //! It uses only the admin API, and knows providers only by the summaries of their requests. Every run has a number of its own in place
 //! of `{run}`, so nothing is reset between runs unless the target asks for it. A test checks that the stages import each other

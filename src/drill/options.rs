@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 use super::assumption::Assumption;
+use super::observed::TryReason;
 use super::scenario::{Injection, Redelivery, ScenarioName};
 use super::shell::{quoted_without_secrets, script_without_secrets};
 use super::target::{Target, TargetKind, TargetTraits, WorkerCommands};
@@ -22,6 +23,16 @@ pub(crate) const HOLD_LIMIT: Duration = Duration::from_secs(10);
 /// The usual number of runs at one time. Most of them wait for a held call.
 pub(crate) const JOBS: usize = 16;
 
+/// Whether a drill may advance the clock of its server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ClockAccess {
+    /// The drill has started the server.
+    Owned,
+    /// The user allows it.
+    Granted,
+    Denied,
+}
+
 /// A drill and its settings.
 #[derive(Clone, Debug)]
 pub(crate) struct DrillOptions {
@@ -29,6 +40,9 @@ pub(crate) struct DrillOptions {
     pub(crate) client: SuiteClient,
     /// Whether the drill started that server on ports of its own, so that only what the drill starts can call it.
     pub(crate) is_private: bool,
+    pub(crate) clock: ClockAccess,
+    /// How far the clock of the mocks advances before each redelivery, rerun and sweep.
+    pub(crate) redeliver_after: Option<Duration>,
     pub(crate) target: Arc<dyn Target>,
     /// How long nothing must come until a run counts as over.
     pub(crate) quiet: Duration,
@@ -79,6 +93,8 @@ impl DrillOptions {
         Self {
             client,
             is_private: false,
+            clock: ClockAccess::Denied,
+            redeliver_after: None,
             target,
             quiet: QUIET,
             timeout: TIMEOUT,
@@ -108,13 +124,37 @@ impl DrillOptions {
 
     /// Returns whether a scenario only leads to a warning: it takes a person's doing, or a trigger that misfires.
     pub(crate) fn only_warns(&self, name: ScenarioName) -> bool {
-        let is_second_start = name.call.is_none() && name != ScenarioName::BASELINE && !self.traits().can_come_twice;
-        is_second_start || name.scenario.redelivery == Redelivery::ManualRetry
+        let is_second_start = !name.has_number() && name != ScenarioName::BASELINE && !name.is_extended();
+        (is_second_start && !self.traits().can_come_twice) || name.scenario.redelivery == Redelivery::ManualRetry
     }
 
     /// Returns whether a scenario kills a process that all runs share.
     pub(crate) fn kills_worker(&self, name: ScenarioName) -> bool {
-        name.scenario.fault == Injection::Kill && (self.worker.is_some() || self.traits().is_hosted())
+        name.has_fault(Injection::Kill) && (self.worker.is_some() || self.traits().is_hosted())
+    }
+
+    pub(crate) fn skips(&self, name: ScenarioName) -> bool {
+        self.skip.iter().any(|skipped| skipped.skips(name))
+    }
+
+    /// Returns whether `--only` and `--skip` leave a scenario in.
+    pub(crate) fn wants(&self, name: ScenarioName) -> bool {
+        !self.skips(name) && (self.only.is_empty() || self.only.iter().any(|only| only.selects(name)))
+    }
+
+    pub(crate) fn may_advance_clock(&self) -> bool {
+        self.clock != ClockAccess::Denied || self.redeliver_after.is_some()
+    }
+
+    /// Returns the time that passes on the clock of the mocks before a start of the workflow or its sweeper.
+    pub(crate) fn delay_before(&self, reason: TryReason) -> Option<Duration> {
+        let interval = match reason {
+            TryReason::First | TryReason::WhileHeld => return None,
+            TryReason::NextTick => self.traits().tick_interval,
+            TryReason::Sweep => self.traits().sweep_interval,
+            TryReason::AfterError | TryReason::AfterSuccess | TryReason::ManualRetry => None,
+        };
+        self.redeliver_after.or(interval).filter(|_| self.may_advance_clock())
     }
 
     /// Returns whether only what the drill starts can call, so that a run is over when its processes or executions have ended.
@@ -158,6 +198,9 @@ impl DrillOptions {
         {
             add(name, &duration_text(time));
         }
+        if let Some(delay) = self.redeliver_after {
+            add("redeliver-after", &long_duration_text(delay));
+        }
         if self.fails_on_lost {
             add("fail-on", "lost");
         }
@@ -179,6 +222,9 @@ impl DrillOptions {
                 add("worker-start", start);
             }
         }
+        if self.clock == ClockAccess::Granted {
+            line += "--advance-clock ";
+        }
         if self.once {
             line += "--once ";
         }
@@ -190,6 +236,15 @@ impl DrillOptions {
         } else {
             &self.traits().arguments
         }
+    }
+}
+
+/// Writes a time as a flag takes it, in days or hours if it is a whole number of those.
+fn long_duration_text(time: Duration) -> String {
+    match (time.as_secs() / 3600, time.as_millis() % 3_600_000) {
+        (hours @ 1.., 0) if hours % 24 == 0 => format!("{}d", hours / 24),
+        (hours @ 1.., 0) => format!("{hours}h"),
+        _ => duration_text(time),
     }
 }
 

@@ -77,8 +77,6 @@ impl DrillSet {
 
     /// Returns whether any drill makes the command exit with 1.
     pub(crate) fn has_failure(&self) -> bool {
-        self.drills
-            .iter()
-            .any(|(_, outcome)| outcome.is_failure(outcome.verdict()))
+        self.drills.iter().any(|(_, outcome)| outcome.has_failure())
     }
 }

@@ -1,5 +1,6 @@
 //! Verdicts and findings on runs that are written down here, so that no process starts.
 
+mod extended;
 pub(crate) mod recording;
 pub(crate) mod replay;
 
@@ -40,7 +41,7 @@ impl Run {
             reason,
             after: self.last_id(),
             end: Some(TriggerEnd::new(EndKind::Success, "exit code 0")),
-            ended_after: None,
+            ..Try::default()
         });
         self
     }
@@ -144,8 +145,7 @@ fn outcome(baseline: Baseline, runs: Vec<(&str, Run)>) -> DrillOutcome {
         }
     }
     outcome.judge_again(|_| {});
-    outcome.restore_duplicates();
-    outcome.doubt = outcome.judge_closing_runs();
+    outcome.doubt = outcome.conclude(true);
     outcome.judge_again(|_| {});
     outcome
 }
@@ -421,15 +421,19 @@ fn a_queued_job_that_goes_on_without_its_failed_call_is_an_assumption() {
 }
 
 #[test]
-fn a_negation_in_another_sentence_does_not_cancel_an_announced_retry() {
-    for (alert, verdict) in [
-        ("Could not send {run}. Will retry in 15 minutes.", "inconclusive"),
-        ("Could not send {run}. We will not retry.", "safe"),
+fn that_no_retry_follows_the_alert_of_a_queued_job_is_an_assumption_in_any_words() {
+    for alert in [
+        "Could not send {run}. Will retry.",
+        "Kein Versand von {run}. Wir geben auf.",
     ] {
         let mut queue = baseline(Run::sends_receipt);
         queue.is_async = true;
         let alerts = run(3).sends_receipt().loses_response().mails("ops@example.com", alert);
-        expect(&outcome(queue, vec![("1:no-answer", alerts)]), verdict, &[]);
+        expect(
+            &outcome(queue, vec![("1:no-answer", alerts)]),
+            "safe",
+            &["is not retried later"],
+        );
     }
 }
 

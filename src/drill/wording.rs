@@ -1,5 +1,7 @@
 //! The small parts of the report's sentences.
 
+use std::time::Duration;
+
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
 /// Returns how often, in words: `twice`, `three times`.
@@ -26,6 +28,16 @@ pub(crate) fn and(texts: &[String]) -> String {
 /// Returns a number with its noun: `1 call`, `2 calls`.
 pub(crate) fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Returns a time in its largest whole unit: `24 hours`, `7 days`.
+pub(crate) fn time_span(time: Duration) -> String {
+    let seconds = usize::try_from(time.as_secs()).unwrap_or(usize::MAX);
+    let units = [(86_400, "day"), (3600, "hour"), (60, "minute")];
+    let is_whole =
+        |(size, _): &(usize, &str)| seconds % size == 0 && (seconds > *size || (seconds == *size && *size < 86_400));
+    let (size, unit) = units.into_iter().find(is_whole).unwrap_or((1, "second"));
+    counted(seconds / size, unit)
 }
 
 /// Collects texts in their order, each once.

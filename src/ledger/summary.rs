@@ -26,6 +26,9 @@ pub(crate) struct Summary {
     pub(crate) key_place: Option<String>,
     /// The header that takes the key, if that place is a header.
     pub(crate) key_header: Option<String>,
+    /// For how many seconds the provider keeps such a key.
+    #[serde(default)]
+    pub(crate) key_life: Option<u64>,
     /// Whether the request was rejected because its key was used with other parameters.
     pub(crate) key_mismatch: bool,
     /// What else the service offers against a duplicate of this request.
@@ -35,7 +38,16 @@ pub(crate) struct Summary {
     pub(crate) modelled: bool,
     /// Whether the real service's search finds new objects only after a delay.
     pub(crate) search_lags: bool,
+    /// Whether the provider describes how it declines this request.
+    #[serde(default)]
+    pub(crate) can_decline: bool,
+    /// Whether the provider does work of its own when time passes, such as collecting an invoice.
+    #[serde(default)]
+    pub(crate) has_later_work: bool,
     pub(crate) changes: Vec<Change>,
+    /// The ids of what no longer counts because of these changes, such as the items of a voided invoice.
+    #[serde(default)]
+    pub(crate) cancels: Vec<String>,
     /// What the scripted model did, if the request offered it tools.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) model: Option<ModelTurn>,
@@ -126,7 +138,11 @@ pub struct RequestDetails {
     pub(crate) key_place: Option<String>,
     /// The header that takes the key, if that place is a header.
     pub(crate) key_header: Option<String>,
+    pub(crate) key_life: Option<time::Duration>,
     pub(crate) key_mismatch: AtomicBool,
+    pub(crate) can_decline: bool,
+    pub(crate) has_later_work: bool,
+    pub(crate) cancels: OnceLock<Vec<String>>,
     pub(crate) advice: Option<String>,
     pub(crate) search_lags: bool,
     /// Whether the provider stands in for a host of which ackdrop knows nothing.

@@ -165,7 +165,7 @@ function sentence(drill) {
   const scenarios = count(finished(result) + result.not_tried.length, 'scenario');
   return texts(
     result.verdict === 'duplicate' ? found : 'The drill is running.',
-    `Your workflow makes ${count(result.calls.length, 'call')}. Now it runs in ${scenarios}, with one thing going wrong in each. That takes about ${time}.`,
+    `Your workflow makes ${count(result.calls.length, 'call')}. Now it runs in ${scenarios}, with something going wrong in each. That takes about ${time}.`,
   );
 }
 

@@ -12,6 +12,8 @@ pub(crate) struct Findings {
     pub(crate) notes: Vec<String>,
     /// The effects that the request would have had, if things were not that way already.
     pub(crate) unchanged: Vec<Effect>,
+    /// The ids of what no longer counts because of the request's effects.
+    pub(crate) cancels: Vec<String>,
     /// The emails that were sent from what the provider had stored, such as a draft.
     pub(crate) emails: Vec<EmailDetails>,
     /// The hashes that find duplicates of these emails.

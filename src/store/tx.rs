@@ -76,6 +76,8 @@ pub struct Tx<'a> {
     pub(crate) findings: Option<Box<Findings>>,
     /// None unless it commits an attempt.
     pub(crate) attempt: Option<AttemptContext<'a>>,
+    /// Whether a fault demands that each card is declined.
+    pub(crate) declines_cards: bool,
     partition: Arc<str>,
     now: OffsetDateTime,
 }
@@ -95,6 +97,7 @@ impl<'a> Tx<'a> {
             commit: Commit::default(),
             findings: None,
             attempt: None,
+            declines_cards: false,
             partition: own_partition(),
             now,
         }
@@ -257,6 +260,11 @@ impl<'a> Tx<'a> {
     pub(crate) fn unchanged(&mut self, kind: impl Into<Cow<'static, str>>, id: &str) {
         let (kind, id) = (kind.into(), id.into());
         self.findings().unchanged.push(Effect { kind, id, count: 1 });
+    }
+
+    /// Records that an earlier effect no longer counts for a drill, as an item of an invoice that is voided.
+    pub(crate) fn cancels(&mut self, id: &str) {
+        self.findings().cancels.push(id.to_owned());
     }
 
     /// Marks a part of the request that the mock does not understand, such as "the filter `view`". A drill whose result may depend on it is

@@ -4,6 +4,7 @@ mod agents;
 mod command;
 mod direct;
 mod exits;
+mod extended;
 mod files;
 mod limits;
 mod queues;

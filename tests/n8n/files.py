@@ -186,7 +186,7 @@ class Drills:
     def killed(self):
         """leaves nothing behind when it is killed in the middle of a folder"""
         drill = subprocess.Popen(self.command(HERE / 'files'), env=self.env, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
-        while 'with one thing going wrong' not in (line := drill.stderr.readline()):
+        while 'with something going wrong' not in (line := drill.stderr.readline()):
             if not line:
                 raise AssertionError('it ended before it was killed')
         if not self.left():

@@ -60,7 +60,7 @@ pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
     merge_terms(&mut terms, &params)?;
     let has_terms = TERMS.iter().any(|name| params.has(name));
     let (payer, customer, method) = payer(context, &params)?;
-    let decline = payer.card.decline();
+    let decline = payer.card.decline().or(context.forced_decline());
     let order = ChargeOrder {
         id: context.new_id("ch_"),
         amount,

@@ -68,7 +68,11 @@ pub(crate) fn confirm(
 ) -> StripeResult<Arc<PaymentIntent>> {
     let method = method_of(context, &intent, new_method)?;
     intent.page = None;
-    let event_type = match card_response(&method, presence, intent.authenticated) {
+    let response = match context.forced_decline() {
+        Some(decline) => ConfirmResult::Refused(decline),
+        None => card_response(&method, presence, intent.authenticated),
+    };
+    let event_type = match response {
         ConfirmResult::Refused(decline) => return Err(refused(context, intent, method, decline)),
         ConfirmResult::RequiresAuthentication => {
             context.tx.put(method);

@@ -189,6 +189,7 @@ pub(crate) fn delete(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
             };
             draft::put_pending(context, again);
         } else {
+            context.tx.cancels(&item.id);
             context.tx.remove::<InvoiceItem>(&item.id);
         }
     }
@@ -280,6 +281,13 @@ pub(crate) fn void(context: &mut Context<'_, '_>) -> StripeResult<OperationResul
     let open = [InvoiceStatus::Open, InvoiceStatus::Uncollectible];
     let (before, now) = in_one_of(context, &open, "voided")?;
     let invoice = collect::void(context, &before, now);
+    let items = context.tx.list::<InvoiceItem>();
+    let items: Vec<_> = items
+        .filter(|item| item.invoice.as_ref() == Some(&invoice.id))
+        .collect();
+    for item in items {
+        context.tx.cancels(&item.id);
+    }
     context.tx.effect("invoice_void", &invoice.id);
     Ok(OperationResult::One(ObjectVersion::Invoice(invoice)))
 }

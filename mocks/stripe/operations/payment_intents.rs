@@ -282,6 +282,7 @@ pub(crate) fn cancel(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
         }
         Status::RequiresCapture => {
             let charge = authorised(context, &intent);
+            context.tx.cancels(&charge.id);
             payment::release(context.tx, &charge);
         }
         _ => {}

@@ -11,6 +11,7 @@ mod unmodelled;
 use std::sync::atomic::Ordering;
 
 use self::fields::RecordedRequest;
+use super::SCHEDULE;
 use crate::ledger::summary::{Action, Category, Change, EmailDetails, Fields, Summary, Transport};
 use crate::ledger::{Effect, Entry, Hash, Outcome, RequestDetails, StoredBody, secrets};
 
@@ -58,6 +59,10 @@ pub(crate) fn summarize(entry: &Entry) -> Summary {
         key: entry.key.as_deref().map(|key| secrets::clean(key).into_owned()),
         key_place: details.key_place.clone(),
         key_header: details.key_header.clone(),
+        key_life: details.key_life.map(|life| life.whole_seconds().unsigned_abs()),
+        can_decline: details.can_decline,
+        has_later_work: details.has_later_work,
+        cancels: details.cancels.get().cloned().unwrap_or_default(),
         key_mismatch: details.key_mismatch.load(Ordering::SeqCst),
         advice: details.advice.clone(),
         modelled: entry.arrival.operation != "unrecognized",
@@ -76,6 +81,7 @@ pub(crate) fn summarize(entry: &Entry) -> Summary {
                 summary.endpoint = format!("SQL {}", first.target);
             }
         }
+        Transport::Tcp if entry.arrival.operation == SCHEDULE => summary.changes = scheduled_changes(entry),
         Transport::Smtp | Transport::Tcp => {}
     }
     let stored = details.stored_emails.get().filter(|emails| !emails.is_empty());
@@ -86,6 +92,24 @@ pub(crate) fn summarize(entry: &Entry) -> Summary {
         summary.changes.clear();
     }
     summary
+}
+
+/// Returns the changes of a provider's scheduled work. The target of a payment is what it settles, whose effect follows it.
+fn scheduled_changes(entry: &Entry) -> Vec<Change> {
+    let change = |(at, effect): (usize, &Effect)| {
+        let (action, category) = effect_kinds::classify(&effect.kind)?;
+        let settled = entry.effects.get(at + 1).filter(|_| category == Category::Money);
+        Some(Change {
+            action,
+            category,
+            kind: effect.kind.to_string(),
+            id: effect.id.to_string(),
+            count: effect.count,
+            target: settled.unwrap_or(effect).id.to_string(),
+            ..Change::default()
+        })
+    };
+    entry.effects.iter().enumerate().filter_map(change).collect()
 }
 
 fn add_http(summary: &mut Summary, entry: &Entry, details: &RequestDetails) {

@@ -71,15 +71,15 @@ pub(in crate::cli) fn check_folder(file: &Path) -> io::Result<()> {
 
 /// Renders test cases as one suite.
 pub(in crate::cli) fn render(suite: &str, cases: &[Case], seconds: &str) -> String {
-    render_all(&[(suite, cases)], seconds)
+    render_all(&[(suite, cases, "")], seconds)
 }
 
-/// Renders suites, each with its name.
-pub(in crate::cli) fn render_all(suites: &[(&str, &[Case])], seconds: &str) -> String {
+/// Renders suites, each with its name and a text for its output.
+pub(in crate::cli) fn render_all(suites: &[(&str, &[Case], &str)], seconds: &str) -> String {
     let mut xml = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
-    let all = suites.iter().flat_map(|(_, cases)| *cases);
+    let all = suites.iter().flat_map(|(_, cases, _)| *cases);
     let _ = writeln!(xml, "<testsuites name=\"ackdrop\" {}>", counts(&all, seconds));
-    for (suite, cases) in suites {
+    for (suite, cases, output) in suites {
         let _ = writeln!(
             xml,
             "  <testsuite name=\"{}\" {}>",
@@ -93,6 +93,9 @@ pub(in crate::cli) fn render_all(suites: &[(&str, &[Case])], seconds: &str) -> S
             seconds,
             &mut xml,
         );
+        if !output.is_empty() {
+            let _ = writeln!(xml, "    <system-out>{}</system-out>", escape(output));
+        }
         xml.push_str("  </testsuite>\n");
     }
     xml + "</testsuites>\n"

@@ -55,13 +55,19 @@ pub struct Drill {
     /// Never send the event again or rerun the command; only `twins` still sends two at once
     #[arg(long)]
     pub(super) once: bool,
+    /// Advance the mocks' clock by this time before each redelivery, rerun and sweep, so that keys expire: 7d
+    #[arg(long, value_name = "TIME", value_parser = duration)]
+    pub(super) redeliver_after: Option<Duration>,
+    /// Let the drill advance the clock of a server that it has not started
+    #[arg(long)]
+    pub(super) advance_clock: bool,
     /// Do not let the scripted model call a tool again after that tool met a fault
     #[arg(long)]
     pub(super) no_model_retry: bool,
     /// Let the scripted model call only this tool, instead of all that it is offered; repeatable
     #[arg(long, value_name = "NAME")]
     pub(super) model_tool: Vec<String>,
-    /// Declare a call read-only, idempotent, key-enforced, repeatable or not-retried: 'idempotent=POST api.shop.example/*'; repeatable
+    /// Declare a call read-only, idempotent, key-enforced, repeatable, not-retried, an alert or a retry: 'idempotent=POST api.shop.example/*'; repeatable
     #[arg(long, value_name = "KIND=CALL")]
     pub(super) assume: Vec<Assumption>,
     /// Start the drill's own server with the objects of this TOML or JSON file, such as the unique columns of a table
@@ -122,7 +128,7 @@ pub struct Drill {
 }
 
 const EXAMPLES: &str = "\
-A baseline run shows which charges, emails and other writes the workflow makes. Then each of them fails in turn, and the drill compares what exists at the end.
+A baseline run shows which charges, emails and other writes the workflow makes. Then each of them fails in turn, as do its reads, other events come between, and time passes. The drill compares what exists at the end.
 
 Examples:
   ackdrop drill --demo
@@ -226,7 +232,7 @@ impl Drill {
     /// Returns the flags that were given and have no effect, each with the reason.
     pub(super) fn ignored(&self, drilled: Drilled<'_>) -> Vec<String> {
         let is_file = matches!(drilled, Drilled::File(_));
-        let is_serial = is_file || self.sweep.is_some();
+        let is_serial = is_file || self.sweep.is_some() || self.redeliver_after.is_some();
         let mut all = vec![
             (
                 self.request != Method::POST && !matches!(drilled, Drilled::Url(_) | Drilled::Demo),
@@ -249,7 +255,7 @@ impl Drill {
             (
                 is_serial && ![1, JOBS].contains(&self.jobs),
                 "--jobs",
-                "with a workflow file or a sweeper, scenarios run one by one",
+                "with a workflow file, a sweeper or --redeliver-after, scenarios run one by one",
             ),
             (
                 !self.allow_port.is_empty() && !self.starts_processes(drilled),

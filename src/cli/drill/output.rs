@@ -172,18 +172,20 @@ fn junit(set: &DrillSet) -> String {
                 subject.title()
             },
             cases.collect(),
+            report::limits::as_lines(outcome),
         )
     });
     let skipped = set.skipped.iter().map(|(subject, why)| Case {
         name: subject.title(),
         wrong: Some(("skipped", why.clone(), why.clone())),
     });
-    let skipped = (!is_alone && !set.skipped.is_empty()).then(|| ("skipped".to_owned(), skipped.collect()));
-    let suites: Vec<(String, Vec<Case>)> = drilled.chain(skipped).collect();
+    let skipped =
+        (!is_alone && !set.skipped.is_empty()).then(|| ("skipped".to_owned(), skipped.collect(), String::new()));
+    let suites: Vec<(String, Vec<Case>, String)> = drilled.chain(skipped).collect();
     junit::render_all(
         &suites
             .iter()
-            .map(|(name, cases)| (name.as_str(), &cases[..]))
+            .map(|(name, cases, limits)| (name.as_str(), &cases[..], limits.as_str()))
             .collect::<Vec<_>>(),
         "0",
     )

@@ -140,7 +140,7 @@ impl Calls {
     pub fn count(&self, run: &[Attempt], tested: Option<usize>) -> Vec<usize> {
         let name = ScenarioName {
             call: tested,
-            scenario: &SCENARIOS[0],
+            ..ScenarioName::of(&SCENARIOS[0])
         };
         let run = Run {
             failed: vec![0],

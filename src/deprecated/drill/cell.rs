@@ -202,10 +202,10 @@ impl Cell {
         let tries = tries.into_iter().filter_map(|(reason, after)| {
             let end = (reason == TryReason::First).then(|| self.end.clone());
             Some(Try {
-                ended_after: None,
                 reason,
                 after: after?,
                 end,
+                ..Try::default()
             })
         });
         let hit = self.timeline.iter().filter(|attempt| !attempt.rules.is_empty());

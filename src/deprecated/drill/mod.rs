@@ -114,7 +114,7 @@ impl Drill {
                 .any(|fault| fault.name() == name.scenario.name);
             !is_known || (name.scenario.fault == Injection::Kill && self.worker.is_none())
         };
-        let all = SCENARIOS.iter().map(|scenario| ScenarioName { call: None, scenario });
+        let all = SCENARIOS.iter().map(ScenarioName::of);
         DrillOptions {
             quiet: self.quiet,
             timeout: self.timeout,

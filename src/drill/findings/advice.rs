@@ -1,6 +1,7 @@
 //! What to change. Advice fits the provider and the target, asks for nothing that is there, and never trades a duplicate for a silent loss.
 
 use super::cause::Cause;
+use super::history::{history, numbered};
 use crate::drill::assumption::{Assumed, Assumption};
 use crate::drill::observed::{EndKind, NodeAdvice, TryReason};
 use crate::drill::outcome::DrillOutcome;
@@ -83,6 +84,13 @@ pub(crate) fn for_duplicate(
             format!("Let the tool claim the {event} in a database first, and do nothing if it is called again; {tell}.")
         }
         Cause::Race => "Runs share state, such as an outbox. Let each run claim its rows in one atomic step, and send only those that it has won.".to_owned(),
+        Cause::FailedRead => "A read that fails does not show that nothing is there. End the job with an error instead.".to_owned(),
+        Cause::ExpiredKey => format!(
+            "A key protects only while the provider keeps it. Claim the {event} in a database before the call, and {tell}."
+        ),
+        Cause::RejectedRecipient => "Send again only to the recipients that the server rejected.".to_owned(),
+        Cause::ShortMemory => format!("Remember each {event} under a unique key, and look it up by that key, not among the latest."),
+        Cause::LaterWork => "Pay the same invoice again, or void it before you make another.".to_owned(),
         Cause::Retry if let Some(own) = &own => own.clone(),
         _ if is_sql && effect.change.kind == "row" => {
             format!(
@@ -139,7 +147,7 @@ fn guard(outcome: &DrillOutcome, failed: &[&ScenarioResult]) -> String {
     let passes = |wanted: &dyn Fn(Redelivery) -> bool| {
         outcome.results.iter().any(|result| {
             let (scenario, judgement) = (result.name.scenario, &result.judgement);
-            let is_wanted = scenario.point == Point::Event && wanted(scenario.redelivery);
+            let is_wanted = scenario.point == Point::Event && !result.name.is_extended() && wanted(scenario.redelivery);
             let has_failed = failed.iter().any(|other| other.name == result.name);
             is_wanted
                 && !has_failed
@@ -195,6 +203,27 @@ pub(crate) fn for_loss(outcome: &DrillOutcome, result: &ScenarioResult, loss: Lo
             assume: None,
         },
         Loss::LaterEvents(call) => for_blockage(outcome, result, call),
+        Loss::ReusedKey(call) => Advice {
+            title: "Two different requests have one key".to_owned(),
+            why: format!(
+                "Even without a fault, another request follows {} with the same idempotency key, and so takes no effect.",
+                outcome.names[call].phrase()
+            ),
+            fix: "Give each request a key of its own. If a key is too long, hash it instead of cutting it.".to_owned(),
+            assume: None,
+        },
+        Loss::Silent if result.name.is_extended() => Advice {
+            title: format!("{} can be lost unnoticed", capitalized(&missing.unwrap_or_default())),
+            why: numbered(&history(outcome, result, None)),
+            fix: if result.name.scenario.has_two_events() {
+                format!(
+                    "A lock, key or claim may be too coarse. Make it from the {event}, or end with an error if it is taken."
+                )
+            } else {
+                "Do not swallow the error: tell a person, or end the job with an error.".to_owned()
+            },
+            assume: None,
+        },
         Loss::Silent => {
             let has_failed =
                 result.run.tries.len() > 1 && result.run.first_end().is_some_and(|end| end.kind != EndKind::Success);

@@ -1,8 +1,11 @@
 //! Why something happened twice, read from the evidence of one run.
 
+use std::sync::Arc;
+
+use super::history::{history, numbered};
 use crate::drill::observed::{Request, TryReason};
 use crate::drill::outcome::{DrillOutcome, model};
-use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
+use crate::drill::scenario::{Injection, Redelivery, ScenarioName, Step};
 use crate::drill::verdict::{Duplicate, ScenarioResult};
 use crate::drill::wording::times;
 
@@ -28,6 +31,16 @@ pub(crate) enum Cause {
     Sweeper,
     /// It happened beside other events, and not alone.
     Race,
+    /// The workflow went on after a read had failed.
+    FailedRead,
+    /// The repeat had the same key, which the provider no longer kept.
+    ExpiredKey,
+    /// The email went to all recipients again, because one was rejected.
+    RejectedRecipient,
+    /// The guard holds for the latest event, and not after others.
+    ShortMemory,
+    /// The provider did it by itself, days later.
+    LaterWork,
     /// The job ran again, and nothing kept it from repeating the call.
     Unguarded,
 }
@@ -54,15 +67,36 @@ pub(crate) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: 
         && reason == run.reason_of(first.request.id)
         && scenario.redelivery != Redelivery::Concurrent
         && !is_killed;
+    let is_failed_read = |request: &Arc<Request>| {
+        let is_in_try =
+            request.id < repeat.request.id && run.try_number(request.id) == run.try_number(repeat.request.id);
+        is_in_try
+            && run.failed.contains(&request.id)
+            && (result.name.read.is_some() || run.second_faults.contains(&request.id))
+    };
+    let has_same_key = repeat.enforces_key && repeat.key().is_some() && repeat.key() == first.key();
+    let is_repeated_at_once = || {
+        let redelivered = outcome.result(ScenarioName::redelivered());
+        redelivered.is_some_and(|result| result.judgement.duplicates.iter().any(|known| known.call == *call))
+    };
     match () {
         () if result.name == ScenarioName::BASELINE => Cause::InBaseline,
-        () if result.is_race => Cause::Race,
+        () if result.continues.is_some() => Cause::LaterWork,
+        () if result.is_race || scenario.has_two_events() => Cause::Race,
+        () if has_same_key && run.tries.iter().any(|one| one.delay.is_some()) => Cause::ExpiredKey,
+        () if result.name.has_fault(Injection::FailRead) && run.requests.iter().any(is_failed_read) => {
+            Cause::FailedRead
+        }
         () if first.request.provider != repeat.request.provider => Cause::Fallback,
         () if model::made_repeat(run, &first.request, &repeat.request) => Cause::ModelRetry,
         () if repeat.enforces_key && (repeat.key().is_none() || first.key().is_none()) => Cause::NoKey,
         () if repeat.enforces_key => Cause::NewKey,
         () if repeat.change.kind == "delivery" && repeat.key().is_some() && repeat.key() == first.key() => {
             Cause::UncheckedId
+        }
+        () if scenario.has(Step::OtherEvents) && !is_repeated_at_once() => Cause::ShortMemory,
+        () if scenario.is_refusal() && run.failed.first() == Some(&first.request.id) && is_same_try => {
+            Cause::RejectedRecipient
         }
         () if reason == TryReason::Sweep && !is_outbox => Cause::Sweeper,
         () if is_same_try && is_own_fault && scenario.fault != Injection::Kill => Cause::Retry,
@@ -71,8 +105,11 @@ pub(crate) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: 
     }
 }
 
-/// Says what happened, in one sentence.
+/// Says what happened: in one sentence for a basic scenario, and step by step for an extended one.
 pub(crate) fn evidence(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> String {
+    if result.name.is_extended() {
+        return numbered(&history(outcome, result, Some(duplicate)));
+    }
     let (run, story) = (&result.run, outcome.story(result.name));
     let (first, repeat) = (&duplicate.first.request, &duplicate.repeat.request);
     let cause = cause(outcome, result, duplicate);
@@ -119,12 +156,7 @@ pub(crate) fn evidence(outcome: &DrillOutcome, result: &ScenarioResult, duplicat
         }
         Cause::InBaseline => return format!("Even without a fault, the workflow sends {it} again with equal content."),
         Cause::ModelRetry => return format!("When {story}, the model reads the error and calls its tool again."),
-        Cause::NoKey => ", without an idempotency key".to_owned(),
-        Cause::NewKey => ", with a new idempotency key".to_owned(),
-        Cause::UncheckedId => ", with the same id".to_owned(),
-        Cause::Fallback => format!(", through {}", repeat.summary.service),
-        _ if duplicate.first.change.title != duplicate.repeat.change.title => ", in other words".to_owned(),
-        _ => String::new(),
+        _ => manner(cause, duplicate),
     };
     let unsteady = if result.is_unsteady {
         " That does not happen every time."
@@ -132,4 +164,18 @@ pub(crate) fn evidence(outcome: &DrillOutcome, result: &ScenarioResult, duplicat
         ""
     };
     format!("When {story}, {actor} {verb} {it} again{how}.{unsteady}")
+}
+
+/// Says how a call was repeated, to follow "again".
+pub(super) fn manner(cause: Cause, Duplicate { first, repeat, .. }: &Duplicate) -> String {
+    match cause {
+        Cause::NoKey => ", without an idempotency key".to_owned(),
+        Cause::NewKey => ", with a new idempotency key".to_owned(),
+        Cause::ExpiredKey => ", after its idempotency key has expired".to_owned(),
+        Cause::UncheckedId => ", with the same id".to_owned(),
+        Cause::RejectedRecipient => ", also to those who have it".to_owned(),
+        Cause::Fallback => format!(", through {}", repeat.request.summary.service),
+        _ if first.change.title != repeat.change.title => ", in other words".to_owned(),
+        _ => String::new(),
+    }
 }

@@ -176,6 +176,22 @@ pub(crate) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: 
                 advice("A repeated update may count twice", why, fix),
             )
         }
+        Doubt::OtherContent(call) => {
+            let why = format!(
+                "When {story}, something with other content goes where {} goes. It may be that again, or report the failure.",
+                phrase(call)
+            );
+            let retry = assume_flag(outcome, Assumed::Retry, *call, outcome.baseline.main_effect(*call));
+            let fix = format!(
+                "Send alerts to a recipient of their own. If it is a retry, declare that: {}.",
+                retry.unwrap_or_else(|| "--assume retry=CALL".to_owned())
+            );
+            declared(
+                Assumed::Alert,
+                *call,
+                advice("A retry and an alert cannot be told apart", why, &fix),
+            )
+        }
         Doubt::Stopped => advice(
             "The drill was stopped",
             "It was still watching for late calls.".to_owned(),

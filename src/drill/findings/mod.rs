@@ -3,6 +3,7 @@
 mod advice;
 mod cause;
 mod doubt_advice;
+mod history;
 
 use std::mem::{Discriminant, discriminant};
 
@@ -25,6 +26,8 @@ pub(crate) struct Finding {
     /// The calls that it is about.
     pub(crate) calls: Vec<usize>,
     pub(crate) advice: Advice,
+    /// The steps of its example.
+    pub(crate) history: Vec<String>,
     /// The scenarios, beginning with the one that serves as the example.
     pub(crate) scenarios: Vec<ScenarioName>,
     /// The two calls of the example, if it is a duplicate.
@@ -77,7 +80,9 @@ fn keys<'o>(outcome: &DrillOutcome, result: &'o ScenarioResult) -> Vec<(Key, Opt
             {
                 Key::Duplicate(Cause::Retry, duplicate.call.map(group))
             }
-            cause @ (Cause::Unguarded | Cause::Resend | Cause::Race) => Key::Duplicate(cause, None),
+            cause @ (Cause::Unguarded | Cause::Resend | Cause::Race | Cause::FailedRead | Cause::ShortMemory) => {
+                Key::Duplicate(cause, None)
+            }
             cause => Key::Duplicate(cause, duplicate.call.map(group)),
         };
         (key, Some(duplicate))
@@ -102,7 +107,12 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
     cases.sort_by_key(|(result, duplicate)| {
         let is_indirect =
             duplicate.is_some_and(|duplicate| result.name.call.is_some_and(|call| Some(call) != duplicate.call));
-        (is_indirect, result.name.scenario.rank(), result.name.call)
+        (
+            result.name.is_extended(),
+            is_indirect,
+            result.name.scenario.rank(),
+            result.name.call,
+        )
     });
     let (example, duplicate) = cases[0];
     let mut scenarios: Vec<_> = cases.iter().map(|(result, _)| result.name).collect();
@@ -129,6 +139,7 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
                 cause == Cause::Unguarded && example.run.reason_of(duplicate.repeat.request.id) != TryReason::Sweep;
             let title = match cause {
                 Cause::Race => format!("A race between events repeats {}", and(&names)),
+                Cause::FailedRead => format!("A failed read repeats {}", and(&names)),
                 _ if is_second_run => format!("A second run repeats {}", and(&names)),
                 _ => format!("{} can happen {}", capitalized(&and(&names)), times(most)),
             };
@@ -178,6 +189,7 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
         category: categories.chain(own).min().unwrap_or_default(),
         calls,
         advice,
+        history: history::history(outcome, example, duplicate),
         scenarios,
         repeat,
     }
@@ -185,7 +197,13 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
 
 /// Describes a duplicate for the target. `results` are all that show its cause.
 fn repeat_of(cause: Cause, duplicate: &Duplicate, results: &[&ScenarioResult]) -> Option<Repeat> {
-    let any = |is: fn(&Scenario) -> bool| results.iter().any(|result| is(result.name.scenario));
+    // The extended scenarios count only where they alone show it.
+    let telling = || {
+        results
+            .iter()
+            .filter(|result| result.name.is_extended() == results[0].name.is_extended())
+    };
+    let any = |is: fn(&Scenario) -> bool| telling().any(|result| is(result.name.scenario));
     let follows_success = any(|one| one.fault == Injection::None);
     let follows_failure = any(|one| one.redelivery == Redelivery::AfterError && one.fault != Injection::Kill);
     let is_concurrent = any(|one| matches!(one.redelivery, Redelivery::Concurrent | Redelivery::WhileHeld));

@@ -5,6 +5,7 @@ use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
+use crate::attempt::SCHEDULE;
 use crate::ledger::summary::{Summary, Transport};
 use crate::ledger::{Fate, Outcome};
 
@@ -41,10 +42,18 @@ impl Request {
     /// Reads an event of `GET /_events?summary=true`. Returns `None` for what is no call of a workflow: a webhook that ackdrop sends, its
     /// scheduled work, or a connection through a TCP relay.
     pub(crate) fn read(event: &Value) -> Option<Self> {
+        let is_of_client = event["client"].is_string() && event["provider"] != "deliveries";
+        Self::read_any(event).filter(|request| is_of_client && request.summary.transport != Transport::Tcp)
+    }
+
+    /// Reads an event if it is the scheduled work of a provider.
+    pub(crate) fn read_later_work(event: &Value) -> Option<Self> {
+        let is_scheduled = event["operation"] == SCHEDULE && !event["client"].is_string();
+        is_scheduled.then(|| Self::read_any(event))?
+    }
+
+    fn read_any(event: &Value) -> Option<Self> {
         let summary = Summary::deserialize(&event["summary"]).ok()?;
-        if !event["client"].is_string() || event["provider"] == "deliveries" || summary.transport == Transport::Tcp {
-            return None;
-        }
         let text = |name: &str| event[name].as_str().unwrap_or_default().to_owned();
         let at = |name: &str| OffsetDateTime::parse(event[name].as_str()?, &Rfc3339).ok();
         let headers = event["request"]["headers"]
@@ -86,6 +95,14 @@ impl Request {
     /// Returns whether it created or changed something.
     pub(crate) fn wrote(&self) -> bool {
         !self.summary.changes.is_empty()
+    }
+
+    /// Returns whether it is an HTTP request that only looked something up, also if it found nothing.
+    pub(crate) fn is_read(&self) -> bool {
+        let has_found_nothing = self.status == Some(404) && self.summary.endpoint.starts_with("GET ");
+        self.summary.transport == Transport::Http
+            && !self.wrote()
+            && (self.outcome == Some(Outcome::Read) || has_found_nothing)
     }
 
     /// Returns whether it wrote or tried to. A worker that only polls does neither.

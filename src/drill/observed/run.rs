@@ -1,24 +1,36 @@
 //! What was observed in one run.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::request::Request;
 use super::trigger_end::{EndKind, TriggerEnd};
+use crate::ledger::Outcome;
 
 /// One event, with all that the workflow did about it.
 #[derive(Clone, Debug, Default)]
-#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize), serde(default))]
 pub(crate) struct Run {
     /// The number that stood in place of `{run}`.
     pub(crate) id: String,
+    /// The number of the other event, if its history has one.
+    pub(crate) other_id: Option<String>,
     pub(crate) requests: Vec<Arc<Request>>,
+    /// The reads that came meanwhile, and may belong to this run or to another.
+    pub(crate) unowned_reads: Vec<Arc<Request>>,
+    /// What providers later did by themselves with the things that it created.
+    pub(crate) later: Vec<Arc<Request>>,
+    /// The responses to the reads of a baseline, by request.
+    pub(crate) responses: BTreeMap<u64, String>,
     /// Each start of the workflow, or of its sweeper.
     pub(crate) tries: Vec<Try>,
     /// Whether the scenario's fault met its call.
     pub(crate) fired: bool,
     /// The requests that the drill made fail.
     pub(crate) failed: Vec<u64>,
+    /// The requests that met a second fault. For a kill, that is the call whose retry was awaited.
+    pub(crate) second_faults: Vec<u64>,
     /// The requests that the drill held up or made fail.
     pub(crate) touched: Vec<u64>,
     /// The last request before the client learned of the last failure.
@@ -63,10 +75,14 @@ pub(crate) struct Run {
 }
 
 /// One start of the workflow.
-#[derive(Clone, Debug)]
-#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
+#[derive(Clone, Debug, Default)]
+#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize), serde(default))]
 pub(crate) struct Try {
     pub(crate) reason: TryReason,
+    /// Whether it is for the other event.
+    pub(crate) is_other: bool,
+    /// How far the clock of the mocks advanced before it.
+    pub(crate) delay: Option<Duration>,
     /// The last request before it.
     pub(crate) after: u64,
     pub(crate) end: Option<TriggerEnd>,
@@ -75,16 +91,21 @@ pub(crate) struct Try {
 }
 
 impl Try {
+    fn error(&self) -> Option<&TriggerEnd> {
+        self.end.as_ref().filter(|end| end.kind != EndKind::Success)
+    }
+
     fn is_running_at(&self, request: u64) -> bool {
         self.after < request && self.ended_after.is_none_or(|last| request <= last)
     }
 }
 
 /// Why the workflow was started.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
 pub(crate) enum TryReason {
     /// The event arrived. In a concurrent scenario it does so twice.
+    #[default]
     First,
     WhileHeld,
     AfterError,
@@ -113,15 +134,58 @@ impl Run {
 
     /// Returns the error that the sender of the event saw last, if it saw one.
     pub(crate) fn final_error(&self) -> Option<&TriggerEnd> {
+        self.final_error_of(false)
+    }
+
+    /// Does the same for the run's own event or for the other one.
+    pub(crate) fn final_error_of(&self, is_other: bool) -> Option<&TriggerEnd> {
+        let tries = || self.tries.iter().filter(|one| one.is_other == is_other);
         let is_redelivery = |one: &&Try| matches!(one.reason, TryReason::AfterError | TryReason::AfterSuccess);
-        let last = self.tries.iter().rfind(is_redelivery).map(|one| one.reason);
-        let wanted = self
-            .tries
-            .iter()
-            .filter(|one| one.reason == last.unwrap_or(TryReason::First));
-        wanted
-            .filter_map(|one| one.end.as_ref())
-            .find(|end| end.kind != EndKind::Success)
+        match tries().rfind(is_redelivery) {
+            Some(last) => last.error(),
+            None => tries()
+                .filter(|one| one.reason == TryReason::First)
+                .find_map(Try::error),
+        }
+    }
+
+    /// Returns the number of the event that a request is about.
+    pub(crate) fn event_of(&self, request: &Request) -> &str {
+        self.other_id
+            .as_ref()
+            .filter(|id| request.mentions(id))
+            .unwrap_or(&self.id)
+    }
+
+    /// Returns the run without the time in which its other event was handled.
+    pub(crate) fn without_other_event(&self) -> Self {
+        let mut own = self.clone();
+        own.requests.retain(|request| {
+            let latest = self.tries.iter().rfind(|one| one.after < request.id);
+            !latest.is_some_and(|one| one.is_other)
+        });
+        own.tries.retain(|one| !one.is_other);
+        own
+    }
+
+    /// Iterates over the requests that the drill made fail, and over the replays of a decline.
+    pub(crate) fn failures(&self) -> impl Iterator<Item = u64> {
+        let is_decline =
+            |request: &&Arc<Request>| self.failed.contains(&request.id) && request.outcome == Some(Outcome::Refused);
+        let declines: Vec<_> = self.requests.iter().filter(is_decline).collect();
+        let is_replay = move |request: &&Arc<Request>| {
+            request.outcome == Some(Outcome::Replayed)
+                && declines
+                    .iter()
+                    .any(|decline| (&decline.summary.key, decline.status) == (&request.summary.key, request.status))
+        };
+        let replays = self.requests.iter().filter(is_replay).map(|request| request.id);
+        self.failed.iter().copied().chain(replays)
+    }
+
+    pub(crate) fn may_cause_later_work(&self) -> bool {
+        let mut writes = self.requests.iter().filter(|request| request.wrote());
+        writes.any(|request| request.summary.has_later_work)
     }
 
     pub(crate) fn has_try(&self, reason: TryReason) -> bool {
@@ -142,7 +206,7 @@ impl Run {
 
     /// Returns whether a request carries the number of this run and of no other, so that it cannot belong to another event.
     pub(crate) fn owns(&self, request: &Request) -> bool {
-        request.mentions(&self.id) && !self.shared_requests.contains(&request.id)
+        request.mentions(self.event_of(request)) && !self.shared_requests.contains(&request.id)
     }
 
     /// Returns whether the sweeper wrote, or tried to, after a call of this run had failed. That may be the sweep of another run.
@@ -189,7 +253,12 @@ impl Run {
 
     /// Returns the requests that show their run: by its number, or by the id of something that such a request created.
     pub(crate) fn marked(&self) -> Vec<u64> {
-        let mut marks = vec![self.id.as_str()];
+        self.marked_by(&[&self.id, self.other_id.as_ref().unwrap_or(&self.id)])
+    }
+
+    /// Returns the requests that show one of these events in that way.
+    pub(crate) fn marked_by(&self, events: &[&str]) -> Vec<u64> {
+        let mut marks = events.to_vec();
         let mut marked = Vec::new();
         for request in &self.requests {
             if marks.iter().any(|mark| request.mentions(mark)) {

@@ -20,11 +20,21 @@ impl DrillOutcome {
     /// Blames the scenario after which events no longer get through. Returns a doubt if the closing runs raise one.
     pub(crate) fn judge_closing_runs(&mut self) -> Option<Doubt> {
         let Some(call) = self.blocked_call() else {
-            return self
+            let mut basic = self
                 .closing_runs
                 .iter()
-                .find_map(|closing| self.unexplained_surplus(closing));
+                .filter(|closing| !self.follows_extended(closing));
+            return basic.find_map(|closing| self.unexplained_surplus(closing));
         };
+        let doubt = self.blame_for_blockage(call)?;
+        if !self.follows_extended(self.closing_runs.last()?) {
+            return Some(doubt);
+        }
+        self.omit("an event after the extended scenarios", "it did not get through");
+        None
+    }
+
+    fn blame_for_blockage(&mut self, call: usize) -> Option<Doubt> {
         let end = self.closing_runs.last()?.run.first_end();
         if let Some(end) = end.filter(|end| end.is_unreachable()) {
             let text = format!("After the scenarios, the workflow did not start: {}.", end.summary());
@@ -69,7 +79,13 @@ impl DrillOutcome {
 
     /// Returns the scenarios after which no event came as far as a call, the likeliest cause first.
     fn suspects(&self, call: usize) -> Vec<&ScenarioResult> {
-        let all = || self.results.iter().chain(&self.superseded).chain(&self.closing_runs);
+        let all = || {
+            let earlier = self.superseded.iter().chain(&self.undecided).chain(&self.closing_runs);
+            self.results
+                .iter()
+                .chain(earlier)
+                .filter(|result| result.has_own_time())
+        };
         let through = all().filter(|result| self.arrival(result, call).is_some());
         let last_through = through.filter_map(|result| result.run.began).max();
         let mut suspects: Vec<_> = all()
@@ -79,7 +95,7 @@ impl DrillOutcome {
             .filter(|result| !result.run.requests.is_empty())
             .collect();
         suspects.sort_by_key(|result| {
-            let is_kill = result.name.scenario.fault == Injection::Kill;
+            let is_kill = result.name.has_fault(Injection::Kill);
             (Reverse(self.arrival(result, call)), !is_kill, result.run.began)
         });
         suspects

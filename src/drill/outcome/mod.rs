@@ -2,6 +2,7 @@
 
 mod call_names;
 mod closing;
+mod extended;
 pub(crate) mod model;
 mod names;
 pub(crate) mod network;
@@ -19,9 +20,9 @@ use self::call_names::MAX_SINGLE_CALLS;
 pub(crate) use self::call_names::{call_names, tell_apart};
 pub(crate) use self::names::CallName;
 pub(crate) use self::network::{DirectConnections, blocked_note};
-use super::observed::{NodeAdvice, Repeat, Run, TryReason};
+use super::observed::{NodeAdvice, Repeat, Request, Run, TryReason};
 use super::options::DrillOptions;
-use super::scenario::ScenarioName;
+use super::scenario::{ScenarioName, Step};
 use super::target::{TargetSummary, TargetTraits};
 use super::verdict::{Baseline, Doubt, Duplicate, ScenarioResult, Verdict, judge_baseline};
 
@@ -37,6 +38,10 @@ pub(crate) struct DrillOutcome {
     pub(crate) results: Vec<ScenarioResult>,
     /// The results whose scenario was run again.
     pub(crate) superseded: Vec<ScenarioResult>,
+    /// The extended scenarios that proved nothing. They count as not tried.
+    pub(crate) undecided: Vec<ScenarioResult>,
+    /// What providers did later for the baseline, once days have passed.
+    pub(crate) later_in_baseline: Option<Vec<Arc<Request>>>,
     /// The runs without a fault that followed the scenarios, the latest last.
     pub(crate) closing_runs: Vec<ScenarioResult>,
     /// The scenarios that were planned and have not run.
@@ -58,6 +63,12 @@ pub(crate) struct DrillOutcome {
     /// The addresses for which a TLS handshake failed only after the baseline.
     pub(crate) failed_handshakes: Vec<String>,
     pub(crate) fails_on_lost: bool,
+    /// Whether the user has named the scenarios, so that an extended one fails the drill as any other does.
+    pub(crate) has_named_scenarios: bool,
+    /// Whether it is a drill of a repair.
+    pub(crate) is_for_repair: bool,
+    /// Whether the clock advanced before each try of a job but the first.
+    pub(crate) has_delayed_retries: bool,
     /// How long the drill watched for late calls. None if nothing could call once the command's processes had ended.
     pub(crate) quiet: Option<Duration>,
     pub(crate) hold_limit: Duration,
@@ -94,10 +105,18 @@ impl DrillOutcome {
             name.nodes.clone_from(&call.origin.nodes);
         }
         tell_apart(&baseline, &mut names);
+        let retry = if options.traits().ticks {
+            TryReason::NextTick
+        } else {
+            TryReason::AfterError
+        };
         let mut outcome = Self {
             event: options.traits().event_name.clone(),
             direct: DirectConnections::of(options, baseline.is_async),
             model_assumptions: model::assumptions(options, &baseline),
+            has_named_scenarios: !options.only.is_empty(),
+            is_for_repair: options.drilled_nodes.is_some(),
+            has_delayed_retries: !baseline.is_async && options.delay_before(retry).is_some(),
             baseline,
             names,
             pending,
@@ -136,6 +155,27 @@ impl DrillOutcome {
         outcome
     }
 
+    /// Draws the conclusions that need all runs, and returns the doubt that the closing runs raise.
+    pub(crate) fn conclude(&mut self, has_ended: bool) -> Option<Doubt> {
+        self.restore_duplicates();
+        self.judge_later_work();
+        if has_ended {
+            self.give_up_extended("an earlier scenario kept the drill from going on");
+        }
+        self.set_aside_undecided();
+        let doubt = self.judge_closing_runs();
+        self.set_aside_undecided();
+        doubt
+    }
+
+    /// Lists something as not tried.
+    pub(crate) fn omit(&mut self, what: &str, why: &str) {
+        let omission = (what.to_owned(), why.to_owned());
+        if !self.omitted.contains(&omission) {
+            self.omitted.push(omission);
+        }
+    }
+
     /// Returns why the drill could not run.
     pub(crate) fn error(&self) -> Option<&str> {
         match &self.doubt {
@@ -170,8 +210,11 @@ impl DrillOutcome {
         let place = |name: ScenarioName| {
             (
                 name != ScenarioName::BASELINE,
+                name.is_extended(),
                 name.call.unwrap_or(usize::MAX),
+                name.read.unwrap_or(usize::MAX),
                 name.scenario.rank(),
+                name.last().rank(),
             )
         };
         self.results.sort_by_key(|result| place(result.name));
@@ -246,9 +289,14 @@ impl DrillOutcome {
         verdicts.min().unwrap_or(Verdict::Safe)
     }
 
-    /// Returns whether a verdict makes the drill exit with 1.
-    pub(crate) fn is_failure(&self, verdict: Verdict) -> bool {
-        verdict == Verdict::Duplicate || (verdict == Verdict::Lost && self.fails_on_lost)
+    /// Returns whether a result makes the drill exit with 1, unless the drill is inconclusive.
+    pub(crate) fn is_failure(&self, result: &ScenarioResult) -> bool {
+        let counts_loss = self.fails_on_lost && (!result.name.is_extended() || self.has_named_scenarios);
+        result.verdict() == Verdict::Duplicate || (result.verdict() == Verdict::Lost && counts_loss)
+    }
+
+    pub(crate) fn has_failure(&self) -> bool {
+        self.verdict() != Verdict::Inconclusive && self.results.iter().any(|result| self.is_failure(result))
     }
 
     /// Returns the number of calls, of scenarios that have run, and of those that have not.
@@ -277,8 +325,11 @@ impl DrillOutcome {
             let has_late_doubt = matches!(self.doubt, Some(Doubt::Varies(_) | Doubt::Aborted(_)));
             name == ScenarioName::BASELINE && (result.is_unsteady || has_late_doubt)
         };
-        self.result(name)
-            .is_some_and(|result| result.is_race || result.blockage.is_some() || is_of_closing_run(result))
+        let follows_all =
+            |result: &ScenarioResult| name.scenario.has(Step::OtherEvents) && result.run.other_id.is_none();
+        self.result(name).is_some_and(|result| {
+            result.is_race || result.blockage.is_some() || is_of_closing_run(result) || follows_all(result)
+        })
     }
 
     /// Returns the command that repeats the result of a scenario.
@@ -286,17 +337,36 @@ impl DrillOutcome {
         match self.arguments.as_str() {
             "" => String::new(),
             arguments if self.needs_whole_drill(name) => format!("ackdrop drill {}{arguments}", self.selection),
-            arguments => format!("ackdrop drill --only {name} {arguments}"),
+            arguments => format!("ackdrop drill {} {arguments}", self.only_flags(name)),
+        }
+    }
+
+    /// Returns the flags that select a scenario, and the one that it continues.
+    pub(crate) fn only_flags(&self, name: ScenarioName) -> String {
+        match self.result(name).and_then(|result| result.continues) {
+            Some(first) => format!("--only {first} --only {name}"),
+            None => format!("--only {name}"),
         }
     }
 
     /// Returns what happens in a scenario, to follow "When".
     pub(crate) fn story(&self, name: ScenarioName) -> String {
         let call = name.call.and_then(|call| self.names.get(call)).map(CallName::phrase);
-        name.scenario
-            .story
-            .replace("{event}", &self.event)
-            .replace("{call}", &call.unwrap_or_default())
+        let read = name.read.map(|read| self.read_name(read).phrase());
+        let story = name.scenario.story.replace("{event}", &self.event);
+        let story = story.replace("{call}", &call.or(read).unwrap_or_default());
+        match name.second {
+            Some(second) => format!("{story}, and then {}", second.story),
+            None => story,
+        }
+    }
+
+    pub(crate) fn read_name(&self, read: usize) -> CallName {
+        let read = &self.baseline.reads[read];
+        CallName {
+            nodes: read.origin.nodes.clone(),
+            ..CallName::of_read(&read.request, &self.baseline.run.id)
+        }
     }
 
     /// Returns the call that stands for another in a finding: the first of its node, operation and kind of effect, or of its group.

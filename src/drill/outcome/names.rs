@@ -1,6 +1,6 @@
 //! What people call an effect.
 
-use crate::drill::observed::NodeRole;
+use crate::drill::observed::{NodeRole, Request};
 use crate::drill::verdict::Effect;
 use crate::drill::wording::shortened;
 use crate::ledger::summary::{Category, Transport};
@@ -75,6 +75,21 @@ impl CallName {
             service,
             what,
             done,
+            nodes: Vec::new(),
+        }
+    }
+
+    /// Names a read of the run with this number.
+    pub(crate) fn of_read(read: &Request, run: &str) -> Self {
+        let (method, place) = read.summary.endpoint.split_once(' ').unwrap_or_default();
+        let path = place.find('/').map_or("/", |slash| &place[slash..]).replace(run, "…");
+        Self {
+            service: shortened(&printable(&read.summary.service), MAX_NAME),
+            what: format!(
+                "read ({})",
+                shortened(&printable(&format!("{method} {path}")), MAX_NAME)
+            ),
+            done: String::new(),
             nodes: Vec::new(),
         }
     }

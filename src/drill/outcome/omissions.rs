@@ -10,6 +10,10 @@ impl DrillOutcome {
     /// Leaves a scenario out if it is pointless, and returns whether it did. For a repair, `drilled` are the nodes of earlier branches.
     pub(crate) fn skip(&mut self, name: ScenarioName, drilled: Option<&BTreeSet<String>>) -> bool {
         let why = drilled.and_then(|nodes| self.not_for_repair(name, nodes));
+        if name.is_extended() && self.target.is_hosted() && self.is_whole && self.repeats_every_call() {
+            self.give_up_extended("every call is repeated without them, too");
+            return true;
+        }
         let why = why.or_else(|| {
             self.is_known_crash(name)
                 .then_some("that call is repeated without a crash, too")
@@ -20,6 +24,20 @@ impl DrillOutcome {
         is_skipped
     }
 
+    /// Returns whether each call that can happen twice is known to do so.
+    fn repeats_every_call(&self) -> bool {
+        let duplicates = || self.results.iter().flat_map(|result| &result.judgement.duplicates);
+        let is_repeated = |call: usize| {
+            let mut repeated = duplicates().filter_map(|duplicate| duplicate.call);
+            repeated.any(|other| self.first_like(other) == self.first_like(call))
+        };
+        let can_repeat = |call: &usize| {
+            let effect = self.baseline.main_effect(*call);
+            effect.adds_up() && effect.matters()
+        };
+        duplicates().next().is_some() && (0..self.names.len()).filter(can_repeat).all(is_repeated)
+    }
+
     /// Returns why a scenario would not change a repair: it is a slow one for a call that needs a repair anyway, or another than the lost
     /// response for a node that another branch has drilled.
     fn not_for_repair(&self, name: ScenarioName, drilled: &BTreeSet<String>) -> Option<&'static str> {
@@ -27,7 +45,7 @@ impl DrillOutcome {
         let judgements = self.results.iter().map(|result| &result.judgement);
         let mut repeats =
             judgements.flat_map(|judgement| judgement.duplicates.iter().chain(&judgement.possible_duplicates));
-        if (scenario.waits() || scenario.fault == Injection::Kill) && repeats.any(|one| one.call == name.call) {
+        if (scenario.waits() || name.has_fault(Injection::Kill)) && repeats.any(|one| one.call == name.call) {
             return Some("that call is repeated without it, too");
         }
         let is_lost_response = (scenario.point, scenario.fault) == (Point::AfterCommit, Injection::Drop);
@@ -37,7 +55,7 @@ impl DrillOutcome {
 
     /// Returns whether it is a further kill of a hosted target at a call that is known to repeat.
     fn is_known_crash(&self, name: ScenarioName) -> bool {
-        let is_kill = |name: ScenarioName| name.scenario.fault == Injection::Kill && self.target.is_hosted();
+        let is_kill = |name: ScenarioName| name.has_fault(Injection::Kill) && self.target.is_hosted();
         let mut duplicates = self.results.iter().flat_map(|result| &result.judgement.duplicates);
         is_kill(name)
             && self.is_whole

@@ -6,31 +6,32 @@ use crate::drill::verdict::Baseline;
 
 /// The calls of a baseline, by the node that makes them.
 pub(crate) struct CallsByNode<'c> {
-    target: &'c TargetTraits,
     baseline: &'c Baseline,
     /// For each call, its nodes and its operation.
     keys: Vec<(Vec<&'c str>, &'c str)>,
 }
 
 impl<'c> CallsByNode<'c> {
-    pub(crate) fn new(target: &'c TargetTraits, baseline: &'c Baseline) -> Self {
+    pub(crate) fn new(baseline: &'c Baseline) -> Self {
         let mut keys = Vec::new();
         for call in &baseline.calls {
             let nodes = call.origin.nodes.iter().map(|node| node.name.as_str());
             keys.push((nodes.collect(), call.request.operation.as_str()));
         }
-        Self { target, baseline, keys }
+        Self { baseline, keys }
     }
 
     fn is_first(&self, call: usize) -> bool {
         !self.keys[..call].contains(&self.keys[call])
     }
 
+    fn is_last(&self, call: usize) -> bool {
+        !self.keys[call + 1..].contains(&self.keys[call])
+    }
+
     /// Returns the first and the last call of each node. A fault at the last shows whether the node starts again from its first item.
     pub(crate) fn sampled(&self) -> Vec<usize> {
-        let is_last = |call: usize| {
-            !self.keys[call + 1..].contains(&self.keys[call]) && self.baseline.main_effect(call).matters()
-        };
+        let is_last = |call: usize| self.is_last(call) && self.baseline.main_effect(call).matters();
         (0..self.keys.len())
             .filter(|call| self.is_first(*call) || is_last(*call))
             .collect()
@@ -44,6 +45,12 @@ impl<'c> CallsByNode<'c> {
         match scenario.point {
             // A model's failure matters only for what the workflow does next.
             point if !self.baseline.main_effect(call).matters() => is_plain_drop && point == Point::AfterCommit,
+            _ if scenario.fault == Injection::Decline => self.is_last(call),
+            // To a node that stops at any error, its only recipient's rejection is a call that never arrived.
+            _ if scenario.is_refusal() => {
+                let own = &self.baseline.calls[call];
+                self.is_last(call) && (own.request.summary.changes.len() > 1 || !own.origin.ignores_status)
+            }
             _ if !self.is_first(call) => is_plain_drop,
             _ if scenario.fault == Injection::DropAndLag => {
                 let provider = &self.baseline.calls[call].request.provider;
@@ -56,16 +63,18 @@ impl<'c> CallsByNode<'c> {
             point => scenario.fault != Injection::Kill || point == Point::AfterCommit,
         }
     }
+}
 
-    /// Returns why a scenario is left out although it is of interest elsewhere.
-    pub(crate) fn why_not(&self, name: ScenarioName) -> Option<&'static str> {
-        let origin = &self.baseline.calls[name.call?].origin;
-        let times_out = name.scenario.waits() && name.scenario.redelivery == Redelivery::AfterError;
-        match name.scenario.fault {
-            Injection::Kill if !self.target.resumes_after_kill => Some("nothing starts the job again after a crash"),
-            Injection::Error(Some(_)) if origin.ignores_status => Some("the workflow treats all error statuses alike"),
-            _ if times_out && !origin.has_timeout => Some("only an HTTP Request node has a timeout to shorten"),
-            _ => None,
+/// Returns why a scenario is left out although it is of interest elsewhere.
+pub(super) fn why_not(target: &TargetTraits, baseline: &Baseline, name: ScenarioName) -> Option<&'static str> {
+    let origin = &baseline.calls[name.call?].origin;
+    let times_out = name.scenario.waits() && name.scenario.redelivery == Redelivery::AfterError;
+    match name.scenario.fault {
+        _ if name.has_fault(Injection::Kill) && !target.resumes_after_kill => {
+            Some("nothing starts the job again after a crash")
         }
+        Injection::Error(Some(_)) if origin.ignores_status => Some("the workflow treats all error statuses alike"),
+        _ if times_out && !origin.has_timeout => Some("only an HTTP Request node has a timeout to shorten"),
+        _ => None,
     }
 }

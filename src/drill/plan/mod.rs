@@ -1,16 +1,25 @@
 //! Which scenarios a drill runs, and which it leaves out.
 
 mod by_node;
+mod obstacles;
+mod reads;
+mod recovery;
 
 use self::by_node::CallsByNode;
+use self::obstacles::{NEEDS_CLOCK, impossible, inapplicable};
+use self::reads::distinct_reads;
+pub(crate) use self::recovery::{Recovery, second_faults};
 use super::error::DrillError;
 use super::options::DrillOptions;
-use super::scenario::{Applies, Injection, Point, Redelivery, SCENARIOS, Scenario, ScenarioName};
+use super::scenario::{Applies, Injection, ScenarioName, Subject, scenarios_for};
 use super::verdict::Baseline;
 use super::wording::counted;
 use crate::ledger::summary::{Action, Transport};
 
-/// The scenarios of a drill.
+/// The most reads that get a fault.
+const MAX_READS: usize = 8;
+
+/// The scenarios of a drill. Second faults are planned later, unless the user has named them.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
     pub(crate) scenarios: Vec<ScenarioName>,
@@ -27,26 +36,15 @@ impl Plan {
     ///
     /// Fails if `--only` names a scenario that this workflow cannot have.
     pub(crate) fn new(options: &DrillOptions, baseline: &Baseline) -> Result<Self, DrillError> {
-        let mut plan = Self::default();
-        let nodes = options
-            .traits()
-            .is_hosted()
-            .then(|| CallsByNode::new(options.traits(), baseline));
+        let (mut plan, target) = (Self::default(), options.traits());
+        let nodes = target.is_hosted().then(|| CallsByNode::new(baseline));
         let sampled = nodes
             .as_ref()
             .map_or_else(|| sampled_calls(baseline), CallsByNode::sampled);
-        let at_calls = sampled.iter().flat_map(|call| {
-            let scenarios = SCENARIOS.iter().filter(|scenario| scenario.point != Point::Event);
-            scenarios.map(|scenario| ScenarioName {
-                call: Some(*call),
-                scenario,
-            })
-        });
-        let at_event = SCENARIOS.iter().filter(|scenario| scenario.point == Point::Event);
-        let all = at_calls.chain(at_event.map(|scenario| ScenarioName { call: None, scenario }));
-        let all: Vec<_> = all
-            .filter(|name| inapplicable(options, baseline, *name).is_none())
-            .collect();
+        let mut reads = distinct_reads(options, baseline);
+        let other_reads = reads.drain(MAX_READS.min(reads.len())..).count();
+        let mut all = candidates(&sampled, &reads);
+        all.retain(|name| inapplicable(options, baseline, *name).is_none());
         let wanted = match &options.only[..] {
             [] => all
                 .into_iter()
@@ -56,16 +54,11 @@ impl Plan {
             only => selected(options, baseline, &all, only)?,
         };
         for name in wanted {
-            let is_skipped = options.skip.iter().any(|skipped| skipped.selects(name));
-            match is_skipped
-                .then_some("--skip")
-                .or_else(|| impossible(options, baseline, name))
-                .or_else(|| nodes.as_ref().filter(|_| options.only.is_empty())?.why_not(name))
-            {
+            match why_left_out(options, baseline, name) {
                 None if plan.scenarios.contains(&name) || plan.warnings.contains(&name) => {}
                 None if options.only_warns(name) => plan.warnings.push(name),
                 None => plan.scenarios.push(name),
-                Some(why) => plan.omit(name.scenario.name, why),
+                Some(why) => plan.omit(name.last().name, why),
             }
         }
         let is_meant =
@@ -73,15 +66,24 @@ impl Plan {
         if plan.scenarios.is_empty() && !is_meant {
             return Err(DrillError::Workflow("--skip leaves no scenario to run".to_owned()));
         }
+        if target.tick_interval.or(target.sweep_interval).is_some() && !options.may_advance_clock() {
+            plan.omit("the time between two ticks", NEEDS_CLOCK);
+        }
         if !options.only.is_empty() {
             plan.omit("all other scenarios", "--only");
-        } else if sampled.len() < baseline.calls.len() {
+            return Ok(plan);
+        }
+        if sampled.len() < baseline.calls.len() {
             let calls = counted(baseline.calls.len() - sampled.len(), "call");
             let why = match nodes {
                 Some(_) => "only the first and the last call of a node are drilled",
                 None => "only the first, a middle and the last of like calls are drilled",
             };
             plan.omit(&calls, why);
+        }
+        if other_reads > 0 {
+            let why = format!("only {MAX_READS} different reads are drilled");
+            plan.omit(&counted(other_reads, "read"), &why);
         }
         Ok(plan)
     }
@@ -94,6 +96,30 @@ impl Plan {
     }
 }
 
+/// Returns why a drill does not run a scenario that could show something.
+pub(crate) fn why_left_out(options: &DrillOptions, baseline: &Baseline, name: ScenarioName) -> Option<&'static str> {
+    if options.skips(name) {
+        return Some("--skip");
+    }
+    let goes_by_node = options.traits().is_hosted() && options.only.is_empty();
+    let of_node = || by_node::why_not(options.traits(), baseline, name).filter(|_| goes_by_node);
+    impossible(options, baseline, name).or_else(of_node)
+}
+
+/// Returns each scenario with one fault at each of these calls and reads, and those about the event.
+fn candidates(calls: &[usize], reads: &[usize]) -> Vec<ScenarioName> {
+    let names = |subject| scenarios_for(subject).map(ScenarioName::of);
+    let mut all = Vec::new();
+    for call in calls {
+        all.extend(names(Subject::Call(Applies::Always)).map(|name| name.at_call(*call)));
+    }
+    for read in reads.iter().copied().map(Some) {
+        all.extend(names(Subject::Read).map(|name| ScenarioName { read, ..name }));
+    }
+    all.extend(names(Subject::Event));
+    all
+}
+
 fn selected(
     options: &DrillOptions,
     baseline: &Baseline,
@@ -102,10 +128,7 @@ fn selected(
 ) -> Result<Vec<ScenarioName>, DrillError> {
     let mut selected = Vec::new();
     for name in only.iter().filter(|name| **name != ScenarioName::BASELINE) {
-        let names: Vec<_> = match name.call {
-            Some(_) => vec![*name],
-            None => all.iter().copied().filter(|one| name.selects(*one)).collect(),
-        };
+        let names = expanded(*name, all);
         let obstacle = |one: &ScenarioName| {
             inapplicable(options, baseline, *one).or_else(|| impossible(options, baseline, *one).map(str::to_owned))
         };
@@ -119,6 +142,25 @@ fn selected(
     Ok(selected)
 }
 
+/// Returns the scenarios that a name stands for. A second fault alone follows each closed connection, refusal and redelivery.
+fn expanded(name: ScenarioName, all: &[ScenarioName]) -> Vec<ScenarioName> {
+    let all = all.iter().copied();
+    let candidates: Vec<_> = match name.scenario.subject {
+        Subject::Recovery => {
+            let is_plain = |first: &ScenarioName| {
+                matches!(first.scenario.fault, Injection::Drop | Injection::None) || first.scenario.is_refusal()
+            };
+            let firsts = all
+                .filter(is_plain)
+                .filter(|first| first.scenario.can_precede(name.scenario));
+            firsts.map(|first| first.with_second(Some(name.scenario))).collect()
+        }
+        subject if subject == Subject::Event || name.has_number() => vec![name],
+        _ => all.map(|first| first.with_second(name.second)).collect(),
+    };
+    candidates.into_iter().filter(|one| name.selects(*one)).collect()
+}
+
 /// Returns the calls that get faults: of more than three like calls, the first, a middle one and the last.
 fn sampled_calls(baseline: &Baseline) -> Vec<usize> {
     let is_sampled = |call: &usize| {
@@ -130,60 +172,20 @@ fn sampled_calls(baseline: &Baseline) -> Vec<usize> {
     (0..baseline.calls.len()).filter(is_sampled).collect()
 }
 
-/// Returns why a scenario makes no sense at its call.
-fn inapplicable(options: &DrillOptions, baseline: &Baseline, name: ScenarioName) -> Option<String> {
-    if name.scenario.redelivery == Redelivery::ManualRetry && !options.traits().is_hosted() {
-        return Some("it needs a workflow file".to_owned());
-    }
-    let calls = baseline.calls.len();
-    if name.scenario.point == Point::NextCall && name.faulted_call() == Some(calls) {
-        return Some("no call follows that one".to_owned());
-    }
-    let Some(call) = baseline.calls.get(name.faulted_call()?) else {
-        return Some(format!(
-            "the workflow makes {calls} {}",
-            if calls == 1 { "call" } else { "calls" }
-        ));
-    };
-    let summary = &call.request.summary;
-    let why = match name.scenario.applies {
-        Applies::Http if summary.transport != Transport::Http => "that call is no HTTP request",
-        Applies::Sql if summary.transport != Transport::Sql => "that call is no database transaction",
-        Applies::NotSql if summary.transport == Transport::Sql => "that call is a database transaction",
-        Applies::LaggingSearch if !summary.search_lags => "that provider has no search that lags",
-        _ => return None,
-    };
-    Some(why.to_owned())
-}
-
 /// Returns whether a scenario can show something that no other one shows.
 fn is_worth_running(baseline: &Baseline, sampled: &[usize], name: ScenarioName) -> bool {
-    let Some(call) = name.call else { return true };
+    let (Some(call), Subject::Call(applies)) = (name.call, name.scenario.subject) else {
+        return name != ScenarioName::days_pass() || baseline.run.may_cause_later_work();
+    };
     let effect = baseline.main_effect(call);
     let may_enforce_key = effect.key().is_some() && (effect.enforces_key || !effect.is_modelled());
     let is_sql = effect.request.summary.transport == Transport::Sql;
-    match name.scenario.applies {
+    match applies {
         Applies::Repeatable => may_enforce_key || is_sql || !effect.adds_up() || !effect.matters(),
         Applies::LaggingSearch => effect.change.action == Action::Created,
         Applies::NoCallBefore => call.checked_sub(1).is_none_or(|before| !sampled.contains(&before)),
+        // If the only thing that a workflow does is rejected, nothing is there to repeat.
+        Applies::Email => baseline.expected.len() > 1,
         _ => true,
     }
-}
-
-/// Returns why this drill cannot run a scenario.
-fn impossible(options: &DrillOptions, baseline: &Baseline, name: ScenarioName) -> Option<&'static str> {
-    let Scenario { fault, redelivery, .. } = name.scenario;
-    let is_only_redelivery = *redelivery == Redelivery::WhileHeld || *fault == Injection::None;
-    if options.only_warns(name) {
-        return (options.once && *redelivery != Redelivery::Concurrent).then_some("--once");
-    }
-    if is_only_redelivery && !options.traits().can_come_twice {
-        return Some("its trigger never sends an event twice");
-    }
-    let kills_command = *fault == Injection::Kill && !options.kills_worker(name);
-    let is_own_call = |call: usize| !baseline.is_async && baseline.calls[call].request.id <= baseline.run.ended_after;
-    if kills_command && !(options.traits().is_command() && name.faulted_call().is_some_and(is_own_call)) {
-        return Some("needs --worker-kill");
-    }
-    (options.once && (is_only_redelivery || kills_command)).then_some("--once")
 }

@@ -2,8 +2,8 @@
 
 use unicode_width::UnicodeWidthStr as _;
 
-use super::escaped;
 use super::summary::{runtime, sentence, too_often};
+use super::{escaped, limits};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::verdict::Verdict;
 use crate::drill::wording::{and, shortened};
@@ -26,7 +26,7 @@ pub(crate) fn badge(outcome: &DrillOutcome) -> String {
         Verdict::Inconclusive => ("inconclusive".to_owned(), GREY),
         Verdict::Lost => (
             "work can be lost".to_owned(),
-            if outcome.fails_on_lost { RED } else { AMBER },
+            if outcome.has_failure() { RED } else { AMBER },
         ),
         _ if !outcome.is_whole => ("not everything was tried".to_owned(), GREY),
         _ if is_changed => ("nothing twice, in a changed workflow".to_owned(), GREY),
@@ -38,6 +38,10 @@ pub(crate) fn badge(outcome: &DrillOutcome) -> String {
         .as_ref()
         .map(|runtime| format!(" {} {}.", runtime.name, runtime.version));
     let title = format!("{}{} {}", sentence(outcome), version.unwrap_or_default(), outcome.date);
+    let title = match outcome.verdict() {
+        Verdict::Review | Verdict::Safe => format!("{title}. {}", limits::as_lines(outcome).replace('\n', " ")),
+        _ => title,
+    };
     let width = |text: &str| {
         #[expect(
             clippy::cast_possible_truncation,

@@ -14,7 +14,7 @@ pub(crate) fn test_cases(outcome: &DrillOutcome) -> Vec<TestCase> {
     let title = |name: ScenarioName| format!("{name} {}", outcome.story(name));
     let run = outcome.results.iter().map(|result| {
         let element = match result.verdict() {
-            verdict if outcome.is_failure(verdict) => "failure",
+            _ if outcome.is_failure(result) => "failure",
             Verdict::Inconclusive => "error",
             // The drill passes, but this is no success.
             Verdict::Lost => "skipped",
@@ -42,5 +42,9 @@ pub(crate) fn test_cases(outcome: &DrillOutcome) -> Vec<TestCase> {
         .blocked
         .iter()
         .map(|name| (title(*name), Some(("skipped", "not tried".to_owned(), why.to_owned()))));
-    run.chain(pending).chain(blocked).collect()
+    let undecided = outcome.undecided.iter().map(|result| {
+        let skipped = ("skipped", "not tried".to_owned(), note(outcome, result));
+        (title(result.name), Some(skipped))
+    });
+    run.chain(pending).chain(blocked).chain(undecided).collect()
 }

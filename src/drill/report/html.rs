@@ -187,5 +187,5 @@ fn code(command: &str) -> String {
 }
 
 fn anchor(name: ScenarioName) -> String {
-    name.to_string().replace(':', "-")
+    name.to_string().replace([':', '+'], "-")
 }

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::summary::{assumptions, extras, note, omissions, remarks, sentence, too_often, warnings};
+use super::limits::{assumptions, omissions};
+use super::summary::{extras, note, remarks, sentence, too_often, warnings};
 use super::table::{TableCell, table};
 use crate::drill::findings::{Finding, evidence, findings};
 use crate::drill::outcome::{CallName, DrillOutcome};
@@ -21,6 +22,8 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
         }
         shown
     });
+    let reads = (0..outcome.baseline.reads.len())
+        .map(|read| json!({"read": read + 1, "name": outcome.read_name(read).title()}));
     let reasons = (0..outcome.names.len()).filter_map(|call| {
         let mut duplicates = findings.iter().filter(|finding| finding.verdict == Verdict::Duplicate);
         let advice = &duplicates.find(|finding| finding.calls.contains(&call))?.advice;
@@ -41,6 +44,7 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
         "too_often": too_often(outcome),
         "findings": findings.iter().map(|one| finding(outcome, one)).collect::<Vec<_>>(),
         "calls": calls.collect::<Vec<_>>(),
+        "reads": reads.collect::<Vec<_>>(),
         "cells": outcome.results.iter().map(|result| cell(outcome, result)).collect::<Vec<_>>(),
         "table": shown_table(outcome),
         "reasons": reasons.collect::<Vec<_>>(),
@@ -57,13 +61,15 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
     if let Some(Doubt::Error(text)) = &outcome.doubt {
         shown["error"] = text.as_str().into();
     }
+    let warnings = warnings(outcome);
+    if !warnings.is_empty() || outcome.target.runtime.is_some() {
+        let shown_warning =
+            |(text, found): &(String, Vec<ScenarioName>)| json!({"text": text, "scenarios": names(found)});
+        shown["warnings"] = warnings.iter().map(shown_warning).collect();
+    }
     if let Some(runtime) = &outcome.target.runtime {
         let changes = runtime.changes.iter();
         let changes = changes.map(|one| json!({"node": one.node, "text": one.text, "may_be_guard": one.may_be_guard}));
-        let warnings = warnings(outcome).into_iter();
-        shown["warnings"] = warnings
-            .map(|(text, found)| json!({"text": text, "scenarios": names(&found)}))
-            .collect();
         shown[runtime.name] = json!({"version": runtime.version, "changes": changes.collect::<Vec<_>>()});
     }
     shown
@@ -81,7 +87,8 @@ fn cell(outcome: &DrillOutcome, result: &ScenarioResult) -> Value {
         .map(|extra| CallName::of_effect(extra, &result.run.id).title());
     json!({
         "call": name.call.map(|call| call + 1),
-        "fault": name.scenario.name,
+        "read": name.read.map(|read| read + 1),
+        "fault": name.faults(),
         "verdict": result.verdict().name(),
         "review": result.verdict() == Verdict::Review,
         "count": name.call.map(|call| judgement.counts[call]),
@@ -103,6 +110,7 @@ fn finding(outcome: &DrillOutcome, finding: &Finding) -> Value {
         "calls": finding.calls.iter().map(|call| call + 1).collect::<Vec<_>>(),
         "title": finding.advice.title,
         "why": finding.advice.why,
+        "history": finding.history,
         "fix": finding.advice.fix,
         "assume": finding.advice.assume,
         "scenarios": names(&finding.scenarios),

@@ -73,7 +73,7 @@ fn details(outcome: &DrillOutcome) -> String {
         // The whole command would put the event's data into a pull request.
         let example = finding.scenarios[0];
         if !outcome.names.is_empty() && !outcome.needs_whole_drill(example) {
-            let _ = writeln!(out, "  Repeat it with `--only {example}`.");
+            let _ = writeln!(out, "  Repeat it with `{}`.", outcome.only_flags(example));
         }
     }
     for (label, text) in remarks(outcome) {

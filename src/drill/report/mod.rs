@@ -1,9 +1,11 @@
-//! The forms of a drill's outcome: text, HTML, JSON, Markdown, a badge, and test cases for CI. `summary` and `table` have what they share.
+//! The forms of a drill's outcome: text, HTML, JSON, Markdown, a badge, and test cases for CI. `summary`, `limits` and `table` have
+//! what they share.
 
 mod badge;
 mod cases;
 pub(crate) mod html;
 mod json;
+pub(crate) mod limits;
 mod markdown;
 pub(crate) mod set;
 pub(crate) mod summary;

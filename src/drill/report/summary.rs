@@ -1,14 +1,13 @@
 //! The sentences that all forms of the report share.
 
+use super::limits::{assumptions, omissions};
 use crate::drill::observed::RunFailure;
 use crate::drill::options::duration_text;
 use crate::drill::outcome::{CallName, DrillOutcome, network};
-use crate::drill::runner::OTHER_KEY_TRIES;
 use crate::drill::scenario::{Redelivery, ScenarioName};
 use crate::drill::target::{NodeChange, Runtime};
-use crate::drill::verdict::{Doubt, Loss, OpenCalls, ScenarioResult, Untried, Verdict};
+use crate::drill::verdict::{Doubt, Loss, ScenarioResult, Verdict, like_payments};
 use crate::drill::wording::{and, counted, distinct, in_quotes, times};
-use crate::ledger::Outcome;
 use crate::ledger::summary::Category;
 use crate::terminal::printable;
 
@@ -82,6 +81,7 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
         (Some(Doubt::Unmodelled(_)), _) => "a call is not modelled",
         (Some(Doubt::NoMatch(_)), _) => "an update matches nothing",
         (Some(Doubt::Replaced(_)), _) => "depends on a replaced node",
+        (Some(Doubt::OtherContent(_)), _) => "a retry or an alert",
         (Some(Doubt::Stopped), _) => "stopped",
         (Some(Doubt::Recalculated(_)), _) => "ends with another value",
         (Some(Doubt::RunFailed(RunFailure::Timeout(_))), _) => "did not end",
@@ -89,6 +89,7 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
         (Some(_), _) => "depends on the service",
         (None, Some(Loss::Silent)) => "lost unnoticed",
         (None, Some(Loss::KeyMismatch(_))) => "every retry is rejected",
+        (None, Some(Loss::ReusedKey(_))) => "two requests have one key",
         (None, Some(Loss::LaterEvents(_))) => "stops later events",
         (None, None) if result.untried().is_some() => "not tried",
         (None, None) if judgement.is_reported => "review",
@@ -121,6 +122,8 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
         and(&outcome.failed_handshakes)
     );
     let others = "Others used this ackdrop at the same time. Their calls were left out.";
+    let is_loss_excused = outcome.fails_on_lost && outcome.verdict() == Verdict::Lost && !outcome.has_failure();
+    let excused = "An extended scenario fails the drill by lost work only if --only names it.";
     let has_run = !outcome.names.is_empty();
     let has_repair = outcome.verdict() == Verdict::Duplicate;
     let when = |is_true: bool, text: &str| if is_true { text.to_owned() } else { String::new() };
@@ -136,6 +139,7 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
         ("Note", when(outcome.shares_state, shared)),
         ("Note", when(!miscounted.is_empty(), &miscounted_note)),
         ("Note", when(has_handshake_note, &handshake_note)),
+        ("Note", when(is_loss_excused, excused)),
         ("Note", when(outcome.others > 0, others)),
         ("Tried", when(has_run, &tried(outcome))),
         ("Not tried", omissions(outcome).join("; ")),
@@ -151,7 +155,7 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
     all.filter(|(_, text)| !text.is_empty()).collect()
 }
 
-/// Returns what would repeat through a person or a trigger that misfires, each with the scenarios that show it.
+/// Returns what looks like a repeat, or would be one through a person or a trigger that misfires, each with the scenarios that show it.
 pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>)> {
     let starter = outcome.target.starter;
     let runtime = outcome.target.runtime.as_ref().map_or("it", |runtime| runtime.name);
@@ -177,7 +181,20 @@ pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>
     distinct(outcome.warnings.iter().map(condition))
         .into_iter()
         .map(warning)
+        .chain(like_payments_warning(outcome))
         .collect()
+}
+
+fn like_payments_warning(outcome: &DrillOutcome) -> Option<(String, Vec<ScenarioName>)> {
+    let baseline = outcome.result(ScenarioName::BASELINE);
+    let is_finding = baseline.is_some_and(|result| result.verdict() == Verdict::Duplicate);
+    let [first, second] = like_payments(&outcome.baseline).filter(|_| !is_finding)?;
+    let text = format!(
+        "Calls {} and {} are payments with the same customer, amount, description and metadata. Check that both are meant.",
+        first + 1,
+        second + 1
+    );
+    Some((text, vec![ScenarioName::BASELINE]))
 }
 
 fn idle_sweeper(outcome: &DrillOutcome) -> Option<String> {
@@ -226,40 +243,6 @@ fn costs(outcome: &DrillOutcome) -> Vec<String> {
     }))
 }
 
-/// Returns what the verdict takes for granted.
-pub(crate) fn assumptions(outcome: &DrillOutcome) -> Vec<String> {
-    let baseline = &outcome.baseline;
-    let is_declared = |endpoint: &str| baseline.assumptions.iter().any(|one| one.covers(endpoint));
-    let harmless = baseline.run.requests.iter().filter(|request| {
-        let summary = &request.summary;
-        let adds = baseline
-            .expected
-            .iter()
-            .any(|one| one.effect.request.id == request.id && one.effect.adds_up());
-        let is_write = request.outcome == Some(Outcome::Accepted)
-            || (request.outcome == Some(Outcome::Read) && summary.endpoint.starts_with("POST "));
-        !summary.modelled && is_write && !adds && !is_declared(&summary.endpoint)
-    });
-    let harmless = distinct(harmless.map(|request| request.summary.endpoint.replace(&baseline.run.id, "*")));
-    let harmless = (!harmless.is_empty()).then(|| format!("harmless to repeat: {}", and(&harmless)));
-    let open = OpenCalls::of(&baseline.run, &baseline.assumptions);
-    let unread = distinct(open.harmless().map(|endpoint| endpoint.replace(&baseline.run.id, "*")));
-    let unread =
-        (!unread.is_empty()).then(|| format!("not modelled, and its response decides nothing: {}", and(&unread)));
-    let is_assumed =
-        |result: &ScenarioResult| result.judgement.assumes_no_retry && result.verdict() > Verdict::Inconclusive;
-    let passed_over = outcome.results.iter().any(is_assumed);
-    let passed_over =
-        passed_over.then(|| "a failed call that the job or its sweeper passes over is not retried later".to_owned());
-    harmless
-        .into_iter()
-        .chain(unread)
-        .chain(outcome.model_assumptions.clone())
-        .chain(passed_over)
-        .chain(baseline.assumptions.iter().map(ToString::to_string))
-        .collect()
-}
-
 fn tried(outcome: &DrillOutcome) -> String {
     let (calls, done) = (outcome.names.len(), outcome.tried());
     let watched = match outcome.quiet {
@@ -272,42 +255,6 @@ fn tried(outcome: &DrillOutcome) -> String {
         counted(done, "scenario"),
         counted(calls, "call")
     )
-}
-
-/// Returns what was not tried, and why.
-pub(super) fn omissions(outcome: &DrillOutcome) -> Vec<String> {
-    let reasons = distinct(outcome.omitted.iter().map(|(_, why)| why.clone()));
-    let of_reason = |reason: &String| {
-        let names = outcome
-            .omitted
-            .iter()
-            .filter(|(_, why)| why == reason)
-            .map(|(what, _)| what.as_str());
-        format!("{} ({reason})", names.collect::<Vec<_>>().join(", "))
-    };
-    let any = |is: &dyn Fn(&ScenarioResult) -> bool| outcome.results.iter().any(is);
-    let is_untried = |why: Untried| any(&|result| result.untried() == Some(why));
-    let limit = duration_text(outcome.hold_limit);
-    let pending: Vec<_> = outcome.pending.iter().map(ToString::to_string).collect();
-    let more = [
-        (!outcome.unreached.is_empty())
-            .then(|| format!("{} (no event reached it; --reach NODE tries)", and(&outcome.unreached))),
-        any(&|result| result.run.failed.len() >= OTHER_KEY_TRIES)
-            .then(|| format!("an outage of more than {OTHER_KEY_TRIES} tries")),
-        (!pending.is_empty()).then(|| format!("{} (the drill ended early)", and(&pending))),
-        is_untried(Untried::ClientWaited)
-            .then(|| format!("a client timeout (it waits longer than --hold-limit {limit})")),
-        is_untried(Untried::ClientLeft)
-            .then(|| "the event again during a call (the client gave up first; lower --hold-limit)".to_owned()),
-        is_untried(Untried::SurvivedKill)
-            .then(|| "killing the process that makes the calls (needs --worker-kill)".to_owned()),
-        is_untried(Untried::LandedEarly)
-            .then(|| "a commit after the sweeper has looked (the client kept retrying until it landed)".to_owned()),
-    ];
-    more.into_iter()
-        .flatten()
-        .chain(reasons.iter().map(of_reason))
-        .collect()
 }
 
 /// Returns the sentence about the runtime of a hosted target, and the changes that it introduces.

@@ -1,7 +1,7 @@
 //! The table of a report: how often each call took effect at worst, under each kind of failure.
 
 use crate::drill::outcome::DrillOutcome;
-use crate::drill::scenario::{SCENARIOS, ScenarioName};
+use crate::drill::scenario::{BASELINE, SCENARIOS, Scenario, ScenarioName};
 use crate::drill::verdict::{ScenarioResult, Verdict};
 use crate::drill::wording::distinct;
 
@@ -47,7 +47,26 @@ impl TableCell {
     }
 }
 
+/// The column for all that only extended scenarios show, where there is little room.
+const OTHER: &str = "other";
+
 pub(super) fn table(outcome: &DrillOutcome) -> Table {
+    table_by(outcome, |scenario| scenario.column)
+}
+
+/// Returns the table with one column in place of those that only extended scenarios have.
+pub(super) fn narrow_table(outcome: &DrillOutcome) -> Table {
+    table_by(outcome, |scenario| {
+        let is_basic = |other: &Scenario| !other.is_extended && other.column == scenario.column;
+        if !scenario.is_extended || SCENARIOS.iter().any(is_basic) {
+            scenario.column
+        } else {
+            OTHER
+        }
+    })
+}
+
+fn table_by(outcome: &DrillOutcome, column_of: fn(&Scenario) -> &'static str) -> Table {
     let names = || {
         outcome
             .results
@@ -56,10 +75,8 @@ pub(super) fn table(outcome: &DrillOutcome) -> Table {
             .map(|result| result.name)
             .chain(outcome.pending.iter().copied())
     };
-    let all = ["baseline"]
-        .into_iter()
-        .chain(SCENARIOS.iter().map(|scenario| scenario.column));
-    let used = all.filter(|column| names().any(|name| name.scenario.column == *column));
+    let all = [BASELINE.column].into_iter().chain(SCENARIOS.iter().map(column_of));
+    let used = all.filter(|column| names().any(|name| column_of(name.last()) == *column));
     let columns = distinct(used.map(str::to_owned));
     let baseline = &outcome.baseline;
     let row = |call: usize| {
@@ -77,7 +94,7 @@ pub(super) fn table(outcome: &DrillOutcome) -> Table {
             let results = outcome
                 .results
                 .iter()
-                .filter(|result| result.name.scenario.column == column && result.untried().is_none());
+                .filter(|result| column_of(result.name.last()) == column && result.untried().is_none());
             let cells = results.flat_map(|result| calls.iter().filter_map(|call| cell(result, *call)));
             cells.min_by_key(|cell| (cell.verdict, usize::MAX - cell.count.max(1), cell.count))
         };

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::summary::{remarks, runtime, sentence};
-use super::table::{Table, TableCell, table};
+use super::table::{Table, TableCell, narrow_table, table};
 use crate::drill::findings::findings;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::target::NodeChange;
@@ -20,7 +20,8 @@ pub(crate) fn text(outcome: &DrillOutcome, color: bool) -> String {
     let paint = |text: &str, code: &str| painted(text, code, color);
     let headline = |verdict: Verdict, text: &str| headline(verdict, text, color);
     let mut out = headline(outcome.verdict(), &sentence(outcome));
-    let table = table(outcome);
+    let table = Some(table(outcome)).filter(|table| Layout::of(table).fits_names);
+    let table = table.unwrap_or_else(|| narrow_table(outcome));
     if !table.columns.is_empty() && !table.rows.is_empty() {
         out.push('\n');
         write_table(&table, &paint, &mut out);
@@ -84,24 +85,48 @@ pub(crate) fn mark(verdict: Verdict) -> (&'static str, &'static str) {
     }
 }
 
+/// The widths of a table's columns.
+struct Layout {
+    numbers: usize,
+    names: usize,
+    widths: Vec<usize>,
+    /// Whether no name is cut.
+    fits_names: bool,
+}
+
+impl Layout {
+    fn of(table: &Table) -> Self {
+        let width = |(at, title): (usize, &String)| {
+            let cells = table.rows.iter().map(|row| shown(row.cells[at].as_ref()).width());
+            cells.chain([title.width()]).max().unwrap_or_default() + 2
+        };
+        let widths: Vec<_> = table.columns.iter().enumerate().map(width).collect();
+        let numbers = table
+            .rows
+            .iter()
+            .map(|row| row.number.width())
+            .max()
+            .unwrap_or_default()
+            + 2;
+        let longest = table.rows.iter().map(|row| row.name.width()).max().unwrap_or_default();
+        let room = WIDTH.saturating_sub(numbers + widths.iter().sum::<usize>());
+        Self {
+            numbers,
+            names: longest.min(room).max(8),
+            widths,
+            fits_names: longest.max(8) <= room,
+        }
+    }
+}
+
+fn shown(cell: Option<&TableCell>) -> String {
+    cell.map(TableCell::text).unwrap_or_default()
+}
+
 fn write_table(table: &Table, paint: &dyn Fn(&str, &str) -> String, out: &mut String) {
-    let shown = |cell: &Option<TableCell>| cell.as_ref().map(TableCell::text).unwrap_or_default();
-    let width = |(at, title): (usize, &String)| {
-        let cells = table.rows.iter().map(|row| shown(&row.cells[at]).width());
-        cells.chain([title.width()]).max().unwrap_or_default() + 2
-    };
-    let widths: Vec<_> = table.columns.iter().enumerate().map(width).collect();
-    let numbers = table
-        .rows
-        .iter()
-        .map(|row| row.number.width())
-        .max()
-        .unwrap_or_default()
-        + 2;
-    let names = table.rows.iter().map(|row| row.name.width()).max().unwrap_or_default();
-    let names = names
-        .min(WIDTH.saturating_sub(numbers + widths.iter().sum::<usize>()))
-        .max(8);
+    let Layout {
+        numbers, names, widths, ..
+    } = Layout::of(table);
     let padded = |text: &str, width: usize| format!("{text}{}", " ".repeat(width.saturating_sub(text.width())));
     let titles = table
         .columns
@@ -117,7 +142,7 @@ fn write_table(table: &Table, paint: &dyn Fn(&str, &str) -> String, out: &mut St
     for row in &table.rows {
         let mut line = padded(&row.number, numbers) + &padded(&shortened(&row.name, names), names + 2);
         for (cell, width) in row.cells.iter().zip(&widths) {
-            let text = shown(cell);
+            let text = shown(cell.as_ref());
             line += &match cell.as_ref().filter(|cell| cell.verdict < Verdict::Review) {
                 Some(cell) => paint(&text, mark(cell.verdict).1),
                 None => text.clone(),

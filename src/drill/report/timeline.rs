@@ -6,7 +6,7 @@ use super::escaped;
 use crate::drill::observed::{Request, Try, TryReason};
 use crate::drill::outcome::{CallName, DrillOutcome};
 use crate::drill::verdict::{ScenarioResult, state};
-use crate::drill::wording::{counted, shortened};
+use crate::drill::wording::{counted, shortened, time_span};
 use crate::ledger::{Fate, Outcome};
 
 /// The most calls that a timeline shows. Beyond that, only those around the fault and the duplicates are shown.
@@ -45,7 +45,11 @@ pub(super) fn write_timeline(outcome: &DrillOutcome, result: &ScenarioResult, pa
         .take(MAX_CALLS)
         .collect();
     let begun = run.requests.first().and_then(|request| request.arrived);
-    let mut tries = run.tries.iter().filter(|one| one.reason != TryReason::First).peekable();
+    let mut tries = run
+        .tries
+        .iter()
+        .filter(|one| one.reason != TryReason::First || one.is_other)
+        .peekable();
     let mut hidden = 0;
     let write_hidden = |hidden: &mut usize, page: &mut String| {
         if *hidden > 0 {
@@ -56,7 +60,8 @@ pub(super) fn write_timeline(outcome: &DrillOutcome, result: &ScenarioResult, pa
             );
         }
     };
-    for request in &run.requests {
+    let later = run.later.iter().filter(|_| result.continues.is_some());
+    for request in run.requests.iter().chain(later) {
         while let Some(one) = tries.next_if(|one| one.after < request.id) {
             write_hidden(&mut hidden, page);
             write_try(outcome, result, one, page);
@@ -122,11 +127,17 @@ fn write_try(outcome: &DrillOutcome, result: &ScenarioResult, one: &Try, page: &
                 .unwrap_or_default();
             format!("The job failed ({end}), so the same {event} came again.")
         }
+        TryReason::First => format!("Another {event} came."),
         TryReason::Sweep => "The sweeper ran.".to_owned(),
         TryReason::NextTick => "The schedule fired again.".to_owned(),
         _ => format!("The same {event} came again."),
     };
-    let _ = writeln!(page, "<p class=\"event\">{}</p>", escaped(&text));
+    let delay = one.delay.map(|delay| format!(" That was {} later.", time_span(delay)));
+    let _ = writeln!(
+        page,
+        "<p class=\"event\">{}</p>",
+        escaped(&(text + &delay.unwrap_or_default()))
+    );
 }
 
 /// Returns how far a call came: whether it arrived, was done and got its response, and the same in words.
@@ -142,6 +153,7 @@ fn course(request: &Request, has_failed: bool) -> (bool, bool, bool, &'static st
         (Some(Outcome::Replayed), _) => (true, false, false, "known by its key, and the response was lost"),
         (Some(Outcome::Read), _) => (true, false, true, "read"),
         (Some(Outcome::Refused), _) => (true, false, true, "rejected"),
+        _ if has_failed && request.status == Some(503) => (true, false, true, "failed with a 503"),
         _ if has_failed => (false, false, false, "never arrived"),
         _ => (true, false, false, "not completed"),
     }

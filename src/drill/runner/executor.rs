@@ -1,26 +1,29 @@
-//! One run: sends the event, sends it again as the scenario says, and waits until nothing more can be expected.
+//! One run: plays the steps of a history, and waits until nothing more can be expected.
 
 mod crash;
+mod delivery;
 mod settle;
 mod sweep;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
-use http::Method;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
+use self::delivery::next_event;
+use super::clock;
 use super::faulting::FaultDriver;
+use super::history::History;
 use super::session::{Pace, Session};
 use crate::client::ClientError;
 use crate::drill::error::DrillError;
-use crate::drill::observed::{Request, Run, RunFailure, TriggerEnd, Try, TryReason};
-use crate::drill::scenario::{Redelivery, ScenarioName};
-use crate::drill::target::{ProcessTree, RunNotes, RunSetup, Started};
-use crate::drill::verdict::{Baseline, judge};
+use crate::drill::observed::{Request, Run, RunFailure, TriggerEnd};
+use crate::drill::plan::Recovery;
+use crate::drill::scenario::{LATER_WORK, Point, Redelivery, ScenarioName, Step};
+use crate::drill::target::{ProcessTree, RunNotes, RunSetup};
+use crate::drill::verdict::{Baseline, ScenarioResult};
 
 /// How long nothing must come when nothing is expected, if each call shows its run. A later call still counts for the right run.
 const SHORT_QUIET: Duration = Duration::from_millis(200);
@@ -69,40 +72,65 @@ pub(crate) fn execute<'s>(
     pace: Pace,
 ) -> BoxFuture<'s, Result<Run, DrillError>> {
     // Boxed, because the check of a restarted worker is a run within a run.
-    Box::pin(async move {
-        if session.options.stop.is_cancelled() {
-            return Err(DrillError::Stopped);
+    Box::pin(play(session, baseline, History::new(name), pace))
+}
+
+/// Plays a history, step by step.
+pub(super) async fn play(
+    session: &Session<'_>,
+    baseline: &Baseline,
+    mut history: History,
+    pace: Pace,
+) -> Result<Run, DrillError> {
+    let name = history.name;
+    if session.options.stop.is_cancelled() {
+        return Err(DrillError::Stopped);
+    }
+    if let (Some(second), None) = (name.second, &history.recovery) {
+        let first = name.with_second(None);
+        let first = ScenarioResult::new(baseline, first, execute(session, baseline, first, pace).await?);
+        history.recovery = Recovery::find(session.options, baseline, &first, second.fault);
+        if history.recovery.is_none() {
+            return Ok(first.run);
         }
-        // The server counts them, so that drills that run at the same time never share one.
-        let (_, next) = session.options.client.json(Method::POST, "/_drills/runs", None).await?;
-        let id = next["run"].to_string();
-        session.model.add_run(&id, name == ScenarioName::BASELINE).await?;
-        let index = session.recorder.lock().begin(&id, name == ScenarioName::BASELINE);
-        let mut execution = Execution {
-            session,
-            baseline,
-            name,
-            pace,
-            index,
-            run: Run {
-                id,
-                fired: name.call.is_none(),
-                began: Some(Instant::now().into_std()),
-                ..Run::default()
-            },
-            faults: FaultDriver::new(session, baseline, name, index, pace.hold_limit),
-            running: FuturesUnordered::new(),
-            trees: Vec::new(),
-            begun: Instant::now(),
-            deadline: Instant::now(),
-            boundary: None,
-            known_wait: None,
-            notes: RunNotes::default(),
-        };
-        let result = execution.perform().await;
-        session.keep_rejections().await?;
-        execution.finish(result).await
-    })
+    }
+    let run = match history.earlier {
+        Some(earlier) => earlier,
+        None => new_run(session, name).await?,
+    };
+    let index = session.recorder.lock().begin(&run, name == ScenarioName::BASELINE);
+    let mut execution = Execution {
+        session,
+        baseline,
+        name,
+        pace,
+        index,
+        run,
+        faults: FaultDriver::new(session, baseline, name, index, pace.hold_limit, history.recovery),
+        running: FuturesUnordered::new(),
+        trees: Vec::new(),
+        begun: Instant::now(),
+        deadline: Instant::now() + session.options.timeout,
+        boundary: None,
+        known_wait: None,
+        notes: RunNotes::default(),
+    };
+    let result = execution.perform(&history.steps).await;
+    session.keep_rejections().await?;
+    execution.finish(result).await
+}
+
+async fn new_run(session: &Session<'_>, name: ScenarioName) -> Result<Run, ClientError> {
+    let mut run = Run {
+        id: next_event(session, name == ScenarioName::BASELINE).await?,
+        fired: !name.has_number(),
+        began: Some(Instant::now().into_std()),
+        ..Run::default()
+    };
+    if name.scenario.has_two_events() || name.scenario.has(Step::OtherEvents) {
+        run.other_id = Some(next_event(session, false).await?);
+    }
+    Ok(run)
 }
 
 /// A run that is under way.
@@ -129,62 +157,36 @@ struct Execution<'s> {
 }
 
 impl Execution<'_> {
-    async fn perform(&mut self) -> Result<(), Interruption> {
-        let (options, redelivery) = (self.session.options, self.name.scenario.redelivery);
-        options
-            .target
-            .begin(&self.run.id, run_setup(self.baseline, self.name))
-            .await?;
+    async fn perform(&mut self, steps: &[Step]) -> Result<(), Interruption> {
+        let target = &self.session.options.target;
+        target.begin(&self.run.id, run_setup(self.baseline, self.name)).await?;
         self.begun = Instant::now();
-        self.faults.arm(&self.run.id).await?;
-        self.start(TryReason::First);
-        if redelivery == Redelivery::Concurrent {
-            self.start(TryReason::First);
-        }
-        self.settle(false).await?;
-        if self.run.killed_after.is_some() && options.worker.is_some() && !self.baseline.is_async {
-            self.wait_for_worker().await?;
-        }
-        self.faults.end_outage(&self.run);
-        if options.only_warns(self.name) {
-            match redelivery {
-                Redelivery::ManualRetry => self.start(TryReason::ManualRetry),
-                Redelivery::Always(_) => self.start(TryReason::AfterSuccess),
-                _ => {}
+        for step in steps {
+            match *step {
+                Step::Fault(Point::Recovery, _) => self.faults.arm_second().await?,
+                Step::Fault(..) => self.faults.arm(&self.run).await?,
+                Step::Deliver(delivery) => self.deliver(delivery).await?,
+                Step::OtherEvents => self.deliver_other().await?,
+                Step::Redeliver(redelivery) => self.redeliver(redelivery).await?,
+                Step::Sweep => self.sweep_and_tick().await?,
+                // All runs share that step, so the scheduler takes it.
+                Step::DaysPass => {}
             }
-            return self.settle(true).await;
+            self.faults.end_outages(&self.run);
         }
-        self.redeliver().await?;
-        self.sweep().await?;
-        self.land_late_commit().await?;
-        if options.traits().ticks && !options.once {
-            self.settle(false).await?;
-            self.start(TryReason::NextTick);
-        }
-        self.settle(true).await
+        self.settle(true).await?;
+        Ok(self.let_days_pass_before_reset().await?)
     }
 
-    /// Sends the event again if its sender has seen an error, or if the scenario says so.
-    async fn redeliver(&mut self) -> Result<(), Interruption> {
-        let options = self.session.options;
-        // An execution can fail after its sender got a response.
-        let has_failed = self
-            .run
-            .final_error()
-            .is_some_and(|end| end.status.is_none_or(|status| status >= 400));
-        if has_failed && options.redelivers() && self.name != ScenarioName::BASELINE {
-            self.start(TryReason::AfterError);
-        } else if let Redelivery::Always(pause) = self.name.scenario.redelivery
-            && !(has_failed || options.once)
-            && options.traits().can_come_twice
-            && (self.name.call.is_none() || judge(self.baseline, self.name, &self.run).duplicates.is_empty())
-        {
-            if options.traits().may_read_clock {
-                options.stop.run_until_cancelled(sleep(pause)).await;
-            }
-            self.start(TryReason::AfterSuccess);
+    /// Lets the providers do their later work now, if the next run begins with a reset.
+    async fn let_days_pass_before_reset(&mut self) -> Result<(), ClientError> {
+        let Session { options, recorder, .. } = self.session;
+        let is_wanted = options.wants(ScenarioName::days_pass()) && options.may_advance_clock();
+        if self.session.resets() && is_wanted && self.pace.may_advance_clock && self.run.may_cause_later_work() {
+            clock::advance(&options.client, &self.run, LATER_WORK).await?;
+            recorder.catch_up().await?;
         }
-        self.settle(false).await
+        Ok(())
     }
 
     /// Leaves no rule behind, and after an interruption no process either.
@@ -213,30 +215,5 @@ impl Execution<'_> {
         };
         self.run.outlived_trigger |= !self.session.options.traits().is_hosted() && late.any(counts);
         Ok(disarmed.map(|()| self.run)?)
-    }
-
-    fn start(&mut self, reason: TryReason) {
-        let options = self.session.options;
-        let sweeper = options.sweep.as_ref().filter(|_| reason == TryReason::Sweep);
-        let Started { end, processes } = sweeper.unwrap_or(&options.target).start(&self.run.id, reason);
-        let (index, after) = (self.run.tries.len(), self.session.recorder.lock().last_id());
-        let is_second_sweep = reason == TryReason::Sweep && self.run.has_try(reason) && options.traits().is_hosted();
-        if is_second_sweep || reason == TryReason::NextTick {
-            self.run.recurs_after.get_or_insert(after);
-        }
-        self.run.tries.push(Try {
-            reason,
-            after,
-            end: None,
-            ended_after: None,
-        });
-        self.running.push(end.map(move |end| (index, end)).boxed());
-        self.trees.extend(processes);
-        let holds = if self.name.scenario.waits() {
-            self.pace.hold_limit * 2
-        } else {
-            Duration::ZERO
-        };
-        self.deadline = Instant::now() + options.timeout + holds;
     }
 }

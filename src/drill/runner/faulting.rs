@@ -1,4 +1,4 @@
-//! Applies a scenario's fault to the held requests of one run.
+//! Applies a scenario's faults to the held requests of one run.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,12 +7,15 @@ use http::Method;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::injector::{Injector, hold_rules};
+use super::history::rejected_at_envelope;
+use super::injector::{AFTER_COMMIT, BEFORE_COMMIT, Injector, first_rules, operation_rule};
 use super::recorder::Hold;
+use super::second_fault::SecondFault;
 use super::session::Session;
 use crate::client::ClientError;
 use crate::drill::observed::{Request, Run, TryReason};
 use crate::drill::options::HOLD_LIMIT;
+use crate::drill::plan::Recovery;
 use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
 use crate::drill::verdict::Baseline;
 use crate::ledger::summary::Action;
@@ -31,10 +34,11 @@ const REDELIVERIES: [f32; 5] = [0.2, 0.4, 0.6, 0.8, 0.95];
 pub(crate) enum Demand {
     /// Kill the process that waits for this request.
     Kill(u64),
+    KillInPause,
     Redeliver,
 }
 
-/// The fault of one run.
+/// The faults of one run.
 #[derive(Debug)]
 pub(crate) struct FaultDriver<'s> {
     session: &'s Session<'s>,
@@ -43,7 +47,10 @@ pub(crate) struct FaultDriver<'s> {
     run: usize,
     hold_limit: Duration,
     injector: Injector<'s>,
+    second: Option<SecondFault>,
+    /// The ids of the installed rules, of which so many are those of the first fault.
     rules: Vec<String>,
+    first_rules: usize,
     held: Vec<HeldRequest>,
     redeliveries: usize,
     missed_alignments: u32,
@@ -68,8 +75,11 @@ impl<'s> FaultDriver<'s> {
         name: ScenarioName,
         run: usize,
         hold_limit: Duration,
+        recovery: Option<Recovery>,
     ) -> Self {
         Self {
+            second: recovery.map(|recovery| SecondFault::new(name.last().fault, recovery)),
+            first_rules: 0,
             session,
             baseline,
             name,
@@ -83,19 +93,50 @@ impl<'s> FaultDriver<'s> {
         }
     }
 
-    /// Installs the rules for the run with this number.
-    pub(crate) async fn arm(&mut self, id: &str) -> Result<(), ClientError> {
+    /// Installs the rules of the first fault.
+    pub(crate) async fn arm(&mut self, run: &Run) -> Result<(), ClientError> {
+        let events = [&run.id].into_iter().chain(&run.other_id);
+        let rules: Vec<_> = events
+            .flat_map(|id| first_rules(self.baseline, self.name, id))
+            .collect();
+        self.install(rules).await?;
+        self.first_rules = self.rules.len();
+        Ok(())
+    }
+
+    pub(crate) async fn arm_second(&mut self) -> Result<(), ClientError> {
+        let Some(second) = &self.second else { return Ok(()) };
+        let mode = if second.fault == Injection::FailRead {
+            BEFORE_COMMIT
+        } else {
+            AFTER_COMMIT
+        };
+        let targets = second.recovery.targets.iter();
+        let rules = targets.map(|target| operation_rule(&target.request, mode)).collect();
+        self.install(rules).await
+    }
+
+    async fn install(&mut self, new: Vec<Value>) -> Result<(), ClientError> {
         let Session {
             options,
             rules,
             recorder,
             ..
         } = self.session;
-        for rule in hold_rules(self.baseline, self.name, id) {
+        for rule in new {
             let life = (options.timeout + self.hold_limit).saturating_mul(2);
             self.rules.push(rules.acquire(&options.client, rule, life).await?);
         }
         recorder.lock().set_rules(self.run, self.rules.clone());
+        Ok(())
+    }
+
+    /// Ends the first fault. Its rules stay while those of a second fault do, because they may hold a request for that one.
+    pub(crate) async fn end_first(&mut self) -> Result<(), ClientError> {
+        self.injector.end();
+        if self.rules.len() == self.first_rules && !self.rules.is_empty() {
+            self.disarm().await?;
+        }
         Ok(())
     }
 
@@ -112,13 +153,16 @@ impl<'s> FaultDriver<'s> {
         Ok(())
     }
 
-    /// Returns whether a try that came now would lose its response, too.
+    /// Returns whether a try that came now would fail, too.
     pub(crate) fn is_in_outage(&self, run: &Run) -> bool {
-        self.name.scenario.fault == Injection::DropEveryTry && run.fired && !self.injector.is_over()
+        matches!(self.name.scenario.fault, Injection::DropEveryTry | Injection::FailRead)
+            && run.fired
+            && !self.injector.is_over()
     }
 
-    /// Ends an outage, because the client has given up.
-    pub(crate) fn end_outage(&mut self, run: &Run) {
+    /// Ends each outage, because the client has given up.
+    pub(crate) fn end_outages(&mut self, run: &Run) {
+        self.second.iter_mut().for_each(SecondFault::end_outages);
         if self.is_in_outage(run) {
             self.injector.end();
         }
@@ -144,14 +188,16 @@ impl<'s> FaultDriver<'s> {
     pub(crate) async fn step(&mut self, run: &mut Run, running: usize) -> Result<Option<Demand>, ClientError> {
         let holds = self.session.recorder.lock().take_holds(self.run);
         let mut demand = None;
+        self.note_rejected_recipient(run);
         for hold in holds {
+            let is_for_first = hold.is_own && self.rules.iter().take(self.first_rules).any(|rule| *rule == hold.rule);
             if let Some(held) = self.held.iter_mut().find(|held| held.request.id == hold.request.id) {
                 held.hold = hold.id;
             } else if hold.is_own && self.name.scenario.fault == Injection::Align {
                 self.align(hold, run).await?;
-            } else if hold.is_own && self.injector.hits(&hold.request, &run.id) {
+            } else if is_for_first && self.injector.hits(&hold.request, &run.id) {
                 demand = self.inject(hold, run).await?.or(demand);
-            } else {
+            } else if !(hold.is_own && self.inject_second(&hold, run).await?) {
                 self.release(&hold.id, Value::Null).await?;
             }
         }
@@ -159,10 +205,44 @@ impl<'s> FaultDriver<'s> {
             demand = demand.or(self.end_due_holds(run, running).await?);
         }
         let is_done = self.injector.is_over() && self.held.is_empty() && self.name.scenario.fault != Injection::Align;
-        if is_done && !self.rules.is_empty() {
-            self.disarm().await?;
+        if is_done {
+            self.end_first().await?;
         }
-        Ok(demand)
+        let (record, is_alive) = (self.session.recorder.lock(), running > 0 || self.baseline.is_async);
+        let is_time = |second: &mut SecondFault| is_alive && second.is_time_to_kill(run, record.requests(self.run));
+        Ok(demand.or(self.second.as_mut().is_some_and(is_time).then_some(Demand::KillInPause)))
+    }
+
+    /// Notes the one fault that a rule applies by itself, without a hold.
+    fn note_rejected_recipient(&mut self, run: &mut Run) {
+        let rule = self.rules.first().filter(|_| !run.fired);
+        let Some(rule) = rule.filter(|_| rejected_at_envelope(self.baseline, self.name).is_some()) else {
+            return;
+        };
+        let record = self.session.recorder.lock();
+        let rejected = record.requests(self.run).find(|request| request.rules.contains(rule));
+        if let Some(id) = rejected.map(|request| request.id) {
+            (run.fired, run.failed_after) = (true, id);
+            run.touched.push(id);
+            run.failed.push(id);
+            self.injector.end();
+        }
+    }
+
+    /// Applies the second fault if it is due at a held request, and returns whether it was.
+    async fn inject_second(&mut self, hold: &Hold, run: &mut Run) -> Result<bool, ClientError> {
+        let Some(origin) = self.second.as_mut().and_then(|second| second.hits(&hold.request, run)) else {
+            return Ok(false);
+        };
+        let id = hold.request.id;
+        self.session.options.target.note_fault(origin);
+        self.session.model.add_fault(&run.id, id).await?;
+        run.touched.push(id);
+        run.second_faults.push(id);
+        run.failed.push(id);
+        run.failed_after = self.session.recorder.lock().last_id();
+        self.release(&hold.id, ending(self.name.last().fault)).await?;
+        Ok(true)
     }
 
     async fn inject(&mut self, hold: Hold, run: &mut Run) -> Result<Option<Demand>, ClientError> {
@@ -170,7 +250,7 @@ impl<'s> FaultDriver<'s> {
         run.fired = true;
         run.touched.push(id);
         self.session.model.add_fault(&run.id, id).await?;
-        let then = match fault {
+        match fault {
             Injection::Hold | Injection::CommitLate | Injection::Kill | Injection::Align | Injection::None => {
                 if fault == Injection::CommitLate {
                     self.release(&hold.id, json!({"then": "outlast"})).await?;
@@ -178,26 +258,19 @@ impl<'s> FaultDriver<'s> {
                 self.keep(hold, &run.id, self.hold_limit);
                 return Ok((fault == Injection::Kill).then_some(Demand::Kill(id)));
             }
-            Injection::Drop | Injection::DropEveryTry => json!({"then": "drop"}),
-            Injection::DropAndLag => {
-                self.hide_from_searches(&hold.request).await?;
-                json!({"then": "drop"})
-            }
-            Injection::Error(status) => json!({"then": "error", "status": status}),
-            Injection::Refuse(status) => json!({"then": "refuse", "status": status}),
-        };
+            Injection::DropAndLag => self.hide_from_searches(&hold.request).await?,
+            _ => {}
+        }
         self.note_failure(run, id);
         // A client that has left meanwhile met another failure than the scenario's.
-        run.fired = self.release(&hold.id, then).await? || run.failed.len() > 1;
+        run.fired = self.release(&hold.id, ending(fault)).await? || run.failed.len() > 1;
         Ok(None)
     }
 
     pub(crate) fn note_failure(&self, run: &mut Run, request: u64) {
-        if let Some(call) = self.name.faulted_call() {
-            self.session
-                .options
-                .target
-                .note_fault(&self.baseline.calls[call].origin);
+        let call = self.name.faulted_call().map(|call| &self.baseline.calls[call].origin);
+        if let Some(origin) = call.or(self.name.read.map(|read| &self.baseline.reads[read].origin)) {
+            self.session.options.target.note_fault(origin);
         }
         run.failed.push(request);
         run.failed_after = self.session.recorder.lock().last_id();
@@ -212,7 +285,8 @@ impl<'s> FaultDriver<'s> {
             _ => LATER_ALIGNMENT,
         };
         run.touched.push(hold.request.id);
-        self.keep(hold, &run.id, limit);
+        let event = run.event_of(&hold.request);
+        self.keep(hold, event, limit);
         let position = |held: &HeldRequest| held.nearest.first().copied();
         if self.held.len() > 1 {
             let behind = self.held.iter().map(position).min().flatten();
@@ -317,7 +391,9 @@ impl<'s> FaultDriver<'s> {
             } else {
                 request.outcome.is_some()
             };
-            counts && request.is_like(&held.request) && self.baseline.nearest(request, &run.id) == held.nearest
+            counts
+                && request.is_like(&held.request)
+                && self.baseline.nearest(request, run.event_of(request)) == held.nearest
         })
     }
 
@@ -345,5 +421,17 @@ impl<'s> FaultDriver<'s> {
             .await?
             .status
             .is_success())
+    }
+}
+
+/// Returns how a hold ends that makes its request fail at once.
+fn ending(fault: Injection) -> Value {
+    match fault {
+        Injection::Error(status) => json!({"then": "error", "status": status}),
+        Injection::FailRead => json!({"then": "error", "status": 503}),
+        Injection::Refuse(status) => json!({"then": "refuse", "status": status}),
+        Injection::RejectRecipient(_) => json!({"then": "refuse", "status": 400}),
+        Injection::Decline => json!({"then": "decline"}),
+        _ => json!({"then": "drop"}),
     }
 }

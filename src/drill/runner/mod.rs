@@ -1,16 +1,19 @@
 //! Runs a drill against a server.
 //!
-//! `scheduler` runs the baseline (`preparation`) and all scenarios. `executor` performs one run, in which `injector` chooses the call
-//! that gets the fault and `faulting` applies it. They share a `session`, whose `recorder` follows the server.
+//! `scheduler` runs the baseline (`preparation`) and all scenarios. `executor` plays one `history`, in which `injector` and
+//! `second_fault` choose the requests that get a fault and `faulting` applies it. They share a `session`, whose `recorder` follows the server.
 
+mod clock;
 mod executor;
 mod faulting;
+mod history;
 pub(crate) mod injector;
 pub(crate) mod preparation;
 mod recorder;
 mod rejections;
 mod rules;
 mod scheduler;
+mod second_fault;
 mod session;
 
 pub(crate) use self::injector::OTHER_KEY_TRIES;

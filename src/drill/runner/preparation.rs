@@ -1,8 +1,10 @@
 //! The runs without faults, and the reasons why a workflow cannot be drilled.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use http::Method;
+use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::executor::execute;
@@ -14,7 +16,8 @@ use crate::drill::observed::{EndKind, Request, Run, RunFailure, TriggerEnd};
 use crate::drill::options::DrillOptions;
 use crate::drill::outcome::model;
 use crate::drill::scenario::ScenarioName;
-use crate::drill::verdict::{Baseline, Doubt, Neighbours, disturbance, unmodelled};
+use crate::drill::verdict::state::request_shape;
+use crate::drill::verdict::{Baseline, Doubt, Neighbours, disturbance, reused_key, unmodelled};
 use crate::ledger::summary::{Action, Category};
 
 /// How long a call is held to see whether the trigger ends without it.
@@ -83,6 +86,9 @@ pub(crate) fn complete_baseline(options: &DrillOptions, baseline: &mut Baseline)
     baseline.has_samples = target.has_samples;
     for call in &mut baseline.calls {
         call.origin = options.target.origin(&call.request);
+    }
+    for read in &mut baseline.reads {
+        read.origin = options.target.origin(&read.request);
     }
 }
 
@@ -192,7 +198,8 @@ async fn ends_early(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> R
 }
 
 async fn fault_free(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> Result<Run, DrillError> {
-    let run = execute(session, baseline, ScenarioName::BASELINE, pace).await?;
+    let mut run = execute(session, baseline, ScenarioName::BASELINE, pace).await?;
+    run.responses = responses(session, &run).await?;
     match (&run.failure, run.final_error()) {
         (Some(RunFailure::Timeout(limit)), _) => Err(DrillError::Workflow(format!(
             "the workflow was still busy after {} s; --timeout gives it longer. If others use this ackdrop, too, a scope of its own leaves them out (--scope)",
@@ -211,9 +218,35 @@ async fn fault_free(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> R
     }
 }
 
-/// Adds to an error about a run what its mocks did not understand.
+/// Returns what the reads of a run have found, as far as the journal still has it. Of like reads, the first is enough.
+async fn responses(session: &Session<'_>, run: &Run) -> Result<BTreeMap<u64, String>, ClientError> {
+    let (mut responses, mut shapes) = (BTreeMap::new(), BTreeSet::new());
+    for read in run.requests.iter().filter(|request| request.is_read()) {
+        if shapes.insert(request_shape(read, &run.id)) {
+            let reply = session
+                .options
+                .client
+                .ask(Method::GET, &format!("/_events/{}", read.id), None)
+                .await?;
+            let event: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+            let body = event["answer"]["body"]
+                .as_str()
+                .filter(|_| read.status.is_some_and(|status| status < 300));
+            responses.extend(body.map(|body| (read.id, body.to_owned())));
+        }
+    }
+    Ok(responses)
+}
+
+/// Adds to an error about a run what its mocks did not understand, or the key that it used for two requests.
 fn explained(error: DrillError, run: &Run) -> DrillError {
-    match unmodelled::note(run) {
+    let reused = reused_key(run).map(|first| {
+        format!(
+            "It sent another request with the key of {}, so that one had no effect.",
+            first.summary.endpoint
+        )
+    });
+    match reused.or_else(|| unmodelled::note(run)) {
         Some(note) => error.with_line(&note),
         None => error,
     }
@@ -247,9 +280,11 @@ fn knows_its_event(options: &DrillOptions) -> String {
     let place = match (&options.traits().likely_field, options.traits().names_run) {
         (Some(field), false) => format!("write {{run}} as its value: \"{field}\": \"{{run}}\""),
         (None, false) => "write {run} in place of the number that names the order".to_owned(),
-        (_, true) => "{run} stands in another field than the one by which it knows an order".to_owned(),
+        (_, true) => "put {run} into the field by which it knows an order".to_owned(),
     };
     format!(
-        "the second run did less than the first, because the workflow already knew its event. Each run must be a new order: {place}"
+        "the second run did less than the first, because the workflow already knew its event. That has one of two causes.\n\
+         A missing {{run}}. Each run must be a new order: {place}.\n\
+         A key or a claim that is too coarse, such as one for a customer and a day. Then different orders share it, and work is lost"
     )
 }

@@ -30,6 +30,7 @@ pub(crate) struct Recorder {
 #[derive(Clone, Debug)]
 pub(crate) struct Hold {
     pub(crate) id: String,
+    pub(crate) rule: String,
     pub(crate) request: Arc<Request>,
     /// Whether it belongs to the run that took it.
     pub(crate) is_own: bool,
@@ -58,12 +59,17 @@ pub(crate) struct Record {
     others: BTreeSet<u64>,
     /// The requests that carry the numbers of several runs.
     shared_requests: BTreeSet<u64>,
+    /// The scheduled work of providers, by id.
+    later_work: BTreeMap<u64, Request>,
+    /// The last request that can belong to a run, once the runs are over.
+    last_of_runs: Option<u64>,
     revision: u64,
 }
 
 #[derive(Debug)]
 struct RecordedRun {
     id: String,
+    other_id: Option<String>,
     is_active: bool,
     /// Whether it had no scenario. Later runs may use what such a run created.
     is_baseline: bool,
@@ -137,14 +143,20 @@ impl Recorder {
 }
 
 impl Record {
-    /// Begins a run, and returns its index.
-    pub(crate) fn begin(&mut self, id: &str, is_baseline: bool) -> usize {
+    /// Begins a run or continues it, and returns its index.
+    pub(crate) fn begin(&mut self, run: &Run, is_baseline: bool) -> usize {
+        if let Some(index) = self.runs.iter().position(|known| known.id == run.id) {
+            self.set_active(index, true);
+            self.touch(index);
+            return index;
+        }
         let mut was_parallel = false;
         for run in self.runs.iter_mut().filter(|run| run.is_active) {
             (run.was_parallel, was_parallel) = (true, true);
         }
         self.runs.push(RecordedRun {
-            id: id.to_owned(),
+            id: run.id.clone(),
+            other_id: run.other_id.clone(),
             is_active: true,
             is_baseline,
             was_parallel,
@@ -202,7 +214,13 @@ impl Record {
             if owner.is_none_or(|owner| owner == run || !self.runs[owner].rules.contains(rule)) {
                 *is_taken = true;
                 let (id, request, is_own) = (id.clone(), Arc::clone(request), *owner == Some(run));
-                taken.push(Hold { id, request, is_own });
+                let rule = rule.clone();
+                taken.push(Hold {
+                    id,
+                    rule,
+                    request,
+                    is_own,
+                });
             }
         }
         taken.sort_by_key(|hold| hold.request.id);
@@ -242,6 +260,15 @@ impl Record {
         self.others.len()
     }
 
+    /// Returns whether another client has called during the drill.
+    pub(crate) fn has_neighbours(&self) -> bool {
+        !self.others.is_empty() || self.neighbours.as_ref().is_some_and(Neighbours::are_known)
+    }
+
+    pub(crate) fn ignore_further_calls(&mut self) {
+        self.last_of_runs = Some(self.last_id());
+    }
+
     pub(crate) fn has_ambiguous_run(&self) -> bool {
         self.runs.iter().any(|run| run.is_ambiguous)
     }
@@ -257,6 +284,32 @@ impl Record {
         let shared = self.runs[index].requests.intersection(&self.shared_requests);
         run.shared_requests = shared.copied().collect();
         run.own_rules.clone_from(&self.rules);
+        run.unowned_reads = self.unowned_reads(run);
+        run.later = self.later_work_for(run);
+    }
+
+    fn unowned_reads(&self, run: &Run) -> Vec<Arc<Request>> {
+        let first = run.tries.first().map_or(u64::MAX, |one| one.after);
+        let last = run.tries.last().and_then(|one| one.ended_after).unwrap_or(u64::MAX);
+        let meanwhile = self.requests.range(first..).take_while(|(id, _)| **id <= last);
+        let unowned = meanwhile
+            .filter(|(id, (owner, request))| owner.is_none() && request.is_read() && !self.others.contains(id));
+        unowned.map(|(_, (_, request))| Arc::clone(request)).collect()
+    }
+
+    /// Returns the scheduled work with only its changes to what a run has created.
+    fn later_work_for(&self, run: &Run) -> Vec<Arc<Request>> {
+        let own_part = |work: &Request| {
+            let is_own = |target: &str| {
+                run.requests
+                    .iter()
+                    .any(|request| created_ids(request).any(|id| id == target))
+            };
+            let mut work = work.clone();
+            work.summary.changes.retain(|change| is_own(&change.target));
+            work.wrote().then(|| Arc::new(work))
+        };
+        self.later_work.values().filter_map(own_part).collect()
     }
 
     fn enter(&mut self, event: &Value) {
@@ -277,7 +330,11 @@ impl Record {
             return;
         };
         self.revision = revision;
-        if let Some(request) = Request::read(event) {
+        if let Some(work) = Request::read_later_work(event) {
+            self.later_work.insert(work.id, work);
+        } else if let Some(request) =
+            Request::read(event).filter(|request| self.last_of_runs.is_none_or(|last| request.id <= last))
+        {
             self.add(Arc::new(request));
         }
     }
@@ -309,9 +366,8 @@ impl Record {
             words.find_map(|word| Some((*self.objects.get(word)?)?.0).filter(is_usable))
         };
         let text = request.texts().collect::<Vec<_>>().join("\n");
-        let shown: Vec<_> = (0..self.runs.len())
-            .filter(|run| text.contains(&self.runs[*run].id))
-            .collect();
+        let is_shown = |run: &RecordedRun| [&run.id].into_iter().chain(&run.other_id).any(|id| text.contains(id));
+        let shown: Vec<_> = (0..self.runs.len()).filter(|run| is_shown(&self.runs[*run])).collect();
         if let Some(run) = shown.last().copied().or_else(by_object) {
             self.is_marked |= request.wrote();
             self.others.remove(&request.id);
@@ -372,7 +428,7 @@ impl Record {
 mod tests {
     use std::sync::Arc;
 
-    use super::{Record, Request};
+    use super::{Record, Request, Run};
     use crate::ledger::summary::{Action, Change, Summary};
 
     fn request(id: u64, action: Action, object: &str) -> Arc<Request> {
@@ -398,7 +454,11 @@ mod tests {
     fn an_object_shows_its_run_unless_each_run_creates_it() {
         let mut record = Record::default();
         for (id, is_baseline) in [(1, true), (2, false), (3, false)] {
-            let run = record.begin(&format!("31000000{id}"), is_baseline);
+            let run = Run {
+                id: format!("31000000{id}"),
+                ..Run::default()
+            };
+            let run = record.begin(&run, is_baseline);
             record.add(request(id * 10, Action::Created, "the-same-collection"));
             record.add(request(id * 10 + 1, Action::Created, &format!("a-new-customer-{id}")));
             record.set_active(run, false);

@@ -1,19 +1,17 @@
 //! All runs of a drill: the baseline, the scenarios side by side, and each finding once more alone.
 
 mod confirm;
+mod extended;
+mod queue;
 
-use std::collections::VecDeque;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt as _;
-use futures_util::stream::FuturesUnordered;
-use tokio::sync::Semaphore;
 use tokio::sync::mpsc::UnboundedSender;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep_until};
 
 use super::executor::execute;
+use super::history::History;
 use super::preparation;
 use super::recorder::Recorder;
 use super::rejections::Rejections;
@@ -86,8 +84,13 @@ pub(crate) async fn run(
             quiet: options.quiet,
             is_patient: false,
             hold_limit: options.hold_limit,
+            may_advance_clock: true,
         },
         is_aborted: false,
+        is_extended: false,
+        first_event: None,
+        second_faults: Vec::new(),
+        basic_doubts: None,
     };
     let mut outcome = DrillOutcome::default();
     let ended = tokio::select! {
@@ -100,23 +103,28 @@ pub(crate) async fn run(
     outcome.judge_again(|run| session.recorder.lock().fill(run));
     #[cfg(test)]
     crate::drill::tests::recording::note_scenarios(&outcome);
-    outcome.restore_duplicates();
-    let closing_doubt = outcome.judge_closing_runs();
+    let closing_doubt = outcome.conclude(ended.is_ok() && !options.stop.is_cancelled());
     outcome.target_summary = options.target.summary();
-    let blocked = outcome.direct.undeclared(options);
     let doubt = match (ended, rejections) {
         (Ok(()), Ok(rejections)) => {
             outcome.failed_handshakes = rejections.failed_handshakes(1);
-            let blocked = (!blocked.is_empty()).then_some(Doubt::Blocked(blocked));
-            let doubt = blocked.or(outcome.doubt.clone());
-            doubt.or(doubt_at_end(options, &outcome, &rejections)).or(closing_doubt)
+            let all = OuterDoubts::of(options, &outcome, &rejections);
+            let basic = scheduler.basic_doubts.unwrap_or_else(|| all.clone());
+            if (&basic.blocked, &basic.rejected) == (&None, &None) && (all.blocked.is_some() || all.rejected.is_some())
+            {
+                outcome.omit("a call on the way to recovery", "ackdrop blocked or rejected it");
+            }
+            let is_stopped = options.stop.is_cancelled() && outcome.pending.is_empty();
+            let doubt = basic.blocked.or(outcome.doubt.clone()).or(basic.rejected);
+            let doubt = doubt.or(is_stopped.then_some(Doubt::Stopped));
+            doubt.or(basic.replaced.and(all.replaced)).or(closing_doubt)
         }
         (Err(error), _) if outcome.verdict() == Verdict::Duplicate => Some(Doubt::Aborted(error.to_string())),
         (_, Err(error)) if outcome.verdict() == Verdict::Duplicate => Some(Doubt::Aborted(error.to_string())),
         (Ok(()), Err(error)) => return Err(error.into()),
         (Err(error), rejections) => {
             let error = rejections.unwrap_or_default().explain(error);
-            return Err(match network::blocked_note(blocked.iter()) {
+            return Err(match network::blocked_note(outcome.direct.undeclared(options).iter()) {
                 Some(note) => error.with_line(&note),
                 None => error,
             });
@@ -134,18 +142,28 @@ pub(crate) async fn run_to_outcome(options: &DrillOptions, steps: &UnboundedSend
     result.unwrap_or_else(|error| DrillOutcome::of_error(options, &printable_lines(&error.to_string())))
 }
 
-/// Returns why a drill that has ended proves nothing as a whole.
-fn doubt_at_end(options: &DrillOptions, outcome: &DrillOutcome, rejections: &Rejections) -> Option<Doubt> {
-    // What the workflow does in every run is its own. Anything rarer may be a browser's or another client's.
-    let path = rejections.path(outcome.results.len().max(2) as u64);
-    let mut rejected = rejections.hosts().into_iter().chain(path);
-    if let Some(call) = rejected.find(|call| !is_excused(&options.assumptions, call)) {
-        return Some(Doubt::Rejected(call));
+/// The doubts about a drill that no run shows by itself.
+#[derive(Clone, Debug)]
+struct OuterDoubts {
+    blocked: Option<Doubt>,
+    rejected: Option<Doubt>,
+    replaced: Option<Doubt>,
+}
+
+impl OuterDoubts {
+    fn of(options: &DrillOptions, outcome: &DrillOutcome, rejections: &Rejections) -> Self {
+        let blocked = DirectConnections::of(options, outcome.baseline.is_async).undeclared(options);
+        // What the workflow does in every run is its own. Anything rarer may be a browser's or another client's.
+        let path = rejections.path(outcome.results.len().max(2) as u64);
+        let mut rejected = rejections.hosts().into_iter().chain(path);
+        Self {
+            blocked: (!blocked.is_empty()).then_some(Doubt::Blocked(blocked)),
+            rejected: rejected
+                .find(|call| !is_excused(&options.assumptions, call))
+                .map(Doubt::Rejected),
+            replaced: options.target.summary().doubt.map(Doubt::Replaced),
+        }
     }
-    if options.stop.is_cancelled() && outcome.pending.is_empty() {
-        return Some(Doubt::Stopped);
-    }
-    outcome.target_summary.doubt.clone().map(Doubt::Replaced)
 }
 
 struct Scheduler<'s> {
@@ -154,6 +172,14 @@ struct Scheduler<'s> {
     pace: Pace,
     /// Whether further runs would fail or take as long as one that did.
     is_aborted: bool,
+    /// Whether the extended scenarios have begun.
+    is_extended: bool,
+    /// The rest of the history in which an event comes again after all others.
+    first_event: Option<History>,
+    /// The second faults that were planned so far.
+    second_faults: Vec<ScenarioName>,
+    /// The doubts as they stood before the extended scenarios.
+    basic_doubts: Option<OuterDoubts>,
 }
 
 impl Scheduler<'_> {
@@ -178,14 +204,21 @@ impl Scheduler<'_> {
             outcome.take_over_duplicates(std::mem::take(&mut earlier));
             outcome.doubt = self.failed_handshake().await?.or(doubt);
             outcome.quiet = self.session.may_call_late().then_some(self.pace.quiet);
-            let is_parallel = outcome.baseline.is_marked && options.sweep.is_none() && !options.traits().is_hosted();
-            self.run_pending(outcome, if is_parallel { options.jobs } else { 1 })
-                .await?;
+            self.deliver_first_event(outcome).await?;
+            self.run_pending(outcome, self.jobs(outcome)).await?;
             if !self.has_grown(&outcome.baseline) || options.stop.is_cancelled() {
                 self.race_again(outcome).await?;
                 self.confirm(outcome).await?;
                 self.warn(outcome, plan.warnings).await?;
-                return Ok(self.session.recorder.catch_up().await?);
+                self.session.recorder.catch_up().await?;
+                self.basic_doubts = Some(OuterDoubts::of(options, outcome, &self.session.rejections().await?));
+                return match self.drill_extended(outcome).await {
+                    Err(DrillError::Workflow(why)) => {
+                        outcome.give_up_extended(why.lines().next().unwrap_or_default());
+                        Ok(())
+                    }
+                    ended => ended,
+                };
             }
             // The runs were compared with a part of the baseline, so their counts mean nothing yet.
             earlier = std::mem::take(outcome);
@@ -202,6 +235,17 @@ impl Scheduler<'_> {
                 ..self.pace
             };
             self.is_aborted = false;
+        }
+    }
+
+    /// Returns how many scenarios can run at one time.
+    fn jobs(&self, outcome: &DrillOutcome) -> usize {
+        let options = self.session.options;
+        let share_something = options.sweep.is_some() || options.redeliver_after.is_some() || outcome.shares_state;
+        if outcome.baseline.is_marked && !share_something && !options.traits().is_hosted() {
+            options.jobs
+        } else {
+            1
         }
     }
 
@@ -284,55 +328,6 @@ impl Scheduler<'_> {
             .any(|request| request.id > last && !now.recurs(request) && request.wrote() && request.mentions(&now.id))
     }
 
-    /// Runs the pending scenarios, up to so many at a time, and then waits for late calls.
-    async fn run_pending(&mut self, outcome: &mut DrillOutcome, jobs: usize) -> Result<(), DrillError> {
-        let (session, baseline) = (self.session, Arc::clone(&outcome.baseline));
-        let kills_worker = |name: &ScenarioName| session.options.kills_worker(*name);
-        let mut queue = outcome.pending.clone();
-        queue.sort_by_key(|name| (kills_worker(name), name.scenario.waits() != (jobs > 1)));
-        let mut queue = VecDeque::from(queue);
-        self.tell(DrillStep::Planned {
-            estimate: self.estimate(outcome, jobs),
-            outcome: Box::new(outcome.clone()),
-        });
-        let starting = Semaphore::new(std::thread::available_parallelism().map_or(2, |cores| cores.get() * 2));
-        let (mut running, mut failure) = (FuturesUnordered::new(), None);
-        let mut is_exclusive = false;
-        loop {
-            let jobs = if session.recorder.lock().has_ambiguous_run() {
-                1
-            } else {
-                jobs
-            };
-            while let Some(name) = queue.front().copied().filter(|_| failure.is_none() && !self.is_aborted) {
-                if !running.is_empty() && (running.len() >= jobs || is_exclusive || kills_worker(&name)) {
-                    break;
-                }
-                queue.pop_front();
-                let drilled = session.options.drilled_nodes.as_ref();
-                if outcome.skip(name, drilled) {
-                    continue;
-                }
-                is_exclusive = kills_worker(&name);
-                running.push(start_gently(session, &baseline, name, self.pace, &starting));
-            }
-            match running.next().await {
-                None => break,
-                Some(Ok(result)) => self.record(outcome, result),
-                Some(Err(DrillError::Stopped)) => self.is_aborted = true,
-                Some(Err(error)) => failure = Some(error),
-            }
-        }
-        failure.map_or(Ok(()), Err)?;
-        if baseline.is_marked {
-            self.send_next_event(outcome).await?;
-            return self.wait_for_late_calls(outcome).await;
-        }
-        // A late call that does not show its run must not count for the closing run.
-        self.wait_for_late_calls(outcome).await?;
-        self.send_next_event(outcome).await
-    }
-
     fn record(&mut self, outcome: &mut DrillOutcome, result: ScenarioResult) {
         self.is_aborted |= match result.run.failure {
             Some(RunFailure::Worker(_)) => true,
@@ -413,24 +408,4 @@ impl Scheduler<'_> {
         // Whoever reads the progress may have left.
         drop(self.steps.send(step));
     }
-}
-
-/// Runs a scenario once few enough others are starting. A run that lasts is waiting, and no longer counts.
-async fn start_gently(
-    session: &Session<'_>,
-    baseline: &Baseline,
-    name: ScenarioName,
-    pace: Pace,
-    starting: &Semaphore,
-) -> Result<ScenarioResult, DrillError> {
-    let permit = starting.acquire().await;
-    let mut run = pin!(execute(session, baseline, name, pace));
-    let run = tokio::select! {
-        run = &mut run => run,
-        () = sleep(baseline.run.took * 3) => {
-            drop(permit);
-            run.await
-        }
-    };
-    Ok(ScenarioResult::new(baseline, name, run?))
 }

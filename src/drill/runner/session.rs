@@ -34,6 +34,8 @@ pub(crate) struct Pace {
     /// Whether the run also waits that long at its end when nothing is expected.
     pub(crate) is_patient: bool,
     pub(crate) hold_limit: Duration,
+    /// False for a run within another run.
+    pub(crate) may_advance_clock: bool,
 }
 
 impl<'o> Session<'o> {

@@ -25,7 +25,7 @@ pub(crate) trait Target: Debug + Send + Sync {
     /// Returns what is known about it before the first run.
     fn traits(&self) -> &TargetTraits;
 
-    /// Starts it once, with the number of a run in place of `{run}`.
+    /// Starts it once, with the number of an event in place of `{run}`. One run may have two events.
     fn start(&self, run_id: &str, reason: TryReason) -> Started<'_>;
 
     /// Sets up a run, before its first start.

@@ -1,5 +1,7 @@
 //! What a drill knows about its target before the first run.
 
+use std::time::Duration;
+
 /// The words that the report may use for one event.
 const EVENT_NAMES: [&str; 14] = [
     "order",
@@ -54,6 +56,12 @@ pub(crate) struct TargetTraits {
     pub(crate) may_read_clock: bool,
     /// Whether a schedule starts it again in any case.
     pub(crate) ticks: bool,
+    /// The longest time between two ticks of that schedule.
+    pub(crate) tick_interval: Option<Duration>,
+    /// The same for the schedule of its sweepers.
+    pub(crate) sweep_interval: Option<Duration>,
+    /// Whether two events at one time would both get the samples that were made for one.
+    pub(crate) shares_samples: bool,
     /// Whether anything starts its job again after a kill.
     pub(crate) resumes_after_kill: bool,
     /// Whether it resets the server before each run.

@@ -1,12 +1,13 @@
 //! Records what a real drill observes, so that `replay` can judge it again without starting anything. `tests/replay/README.md` has the format.
 
 use std::cell::RefCell;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::drill::observed::Run;
+use crate::drill::observed::{Request, Run};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::ScenarioName;
 use crate::drill::verdict::ScenarioResult;
@@ -33,6 +34,7 @@ pub(super) struct RecordedScenarios {
     pub(super) superseded: Vec<RecordedResult>,
     pub(super) closing_runs: Vec<RecordedResult>,
     pub(super) warnings: Vec<RecordedResult>,
+    pub(super) later_in_baseline: Option<Vec<Arc<Request>>>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -94,6 +96,7 @@ pub(crate) fn note_scenarios(outcome: &DrillOutcome) {
         is_async: outcome.baseline.is_async,
         shares_state: outcome.shares_state,
         quiet: outcome.quiet,
+        later_in_baseline: outcome.later_in_baseline.clone(),
         results: results.map(recorded).collect(),
         superseded: outcome.superseded.iter().map(recorded).collect(),
         closing_runs: outcome.closing_runs.iter().map(recorded).collect(),

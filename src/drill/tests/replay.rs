@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::recording::{RecordedResult, RecordedRuns};
 use crate::client::SuiteClient;
 use crate::drill::findings::collect_advice;
-use crate::drill::options::DrillOptions;
+use crate::drill::options::{ClockAccess, DrillOptions};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::plan::Plan;
 use crate::drill::report;
@@ -61,6 +61,7 @@ pub(crate) fn options_for(target: Arc<dyn Target>) -> DrillOptions {
     };
     DrillOptions {
         is_private: true,
+        clock: ClockAccess::Owned,
         ..DrillOptions::new(client, target, CancellationToken::new())
     }
 }
@@ -92,6 +93,9 @@ pub(crate) fn replay(
     for result in scenarios.results {
         outcome.add(judged(result));
     }
+    // A recording may be without the extended scenarios.
+    outcome.later_in_baseline = scenarios.later_in_baseline;
+    outcome.pending.retain(|name| !name.is_extended());
     for name in outcome.pending.clone() {
         outcome.skip(name, None);
     }
@@ -100,8 +104,7 @@ pub(crate) fn replay(
     outcome.warnings = scenarios.warnings.into_iter().map(judged).collect();
     (outcome.shares_state, outcome.quiet) = (scenarios.shares_state, scenarios.quiet);
     outcome.judge_again(|_| {});
-    outcome.restore_duplicates();
-    let closing_doubt = outcome.judge_closing_runs();
+    let closing_doubt = outcome.conclude(true);
     outcome.target_summary = options.target.summary();
     outcome.doubt = outcome
         .target_summary

@@ -17,7 +17,10 @@ use crate::ledger::summary::Transport;
 pub(crate) struct Baseline {
     /// The run from which they are taken.
     pub(crate) run: Run,
+    /// That run with its recurring requests.
+    pub(crate) whole_run: Run,
     pub(crate) calls: Vec<BaselineCall>,
+    pub(crate) reads: Vec<BaselineRead>,
     pub(crate) expected: Vec<Expected>,
     /// What the next tick or the second sweep does without any fault, such as a daily report.
     pub(crate) recurring: Vec<Expected>,
@@ -54,6 +57,17 @@ pub(crate) struct BaselineCall {
     pub(crate) origin: CallOrigin,
 }
 
+/// A request that only looks something up, in both runs.
+#[derive(Clone, Debug)]
+pub(crate) struct BaselineRead {
+    pub(crate) request: Arc<Request>,
+    /// Its place among all requests of the run.
+    pub(crate) position: usize,
+    /// Whether it shows its run.
+    pub(crate) is_marked: bool,
+    pub(crate) origin: CallOrigin,
+}
+
 /// An effect that the event asks for.
 #[derive(Clone, Debug)]
 pub(crate) struct Expected {
@@ -61,8 +75,8 @@ pub(crate) struct Expected {
     pub(crate) call: usize,
     pub(crate) pattern: Signature,
     pub(crate) target: TargetPattern,
-    /// The words that it had in either run.
-    pub(crate) words: BTreeSet<String>,
+    /// The same effect in the second run.
+    pub(crate) twin: Effect,
 }
 
 /// The number of calls of one operation up to which those with different words count as different.
@@ -71,11 +85,15 @@ const FEW_CALLS: usize = 20;
 impl Baseline {
     pub(crate) fn new(first: Run, second: &Run, assumptions: &[Assumption]) -> Self {
         if first.recurs_after.is_none() {
-            return Self::of(first, second, assumptions);
+            return Self {
+                whole_run: first.clone(),
+                ..Self::of(first, second, assumptions)
+            };
         }
         let part = |is_recurring| Self::of(first.part(is_recurring), &second.part(is_recurring), assumptions);
         Self {
             recurring: part(true).expected,
+            whole_run: first.clone(),
             ..part(false)
         }
     }
@@ -125,6 +143,7 @@ impl Baseline {
             patterns.map(|(own, partner)| partner.map_or_else(|| (*own).clone(), |at| own.common(others[at])));
         let mut baseline = Self {
             patterns: patterns.collect(),
+            reads: reads(&first, &partners),
             is_async: runs.iter().any(|run| run.outlived_trigger),
             is_marked: runs.into_iter().all(is_marked),
             assumptions: assumptions.to_vec(),
@@ -184,7 +203,7 @@ impl Baseline {
             call,
             pattern,
             target: TargetPattern::new(&effect.target, &other.target),
-            words: &effect.signature.words() | &other.signature.words(),
+            twin: other.clone(),
         });
     }
 
@@ -284,17 +303,48 @@ impl Baseline {
             .is_some_and(|at| self.patterns[*at].score(&signature).fits())
     }
 
-    /// Returns how many requests before a call cannot be told from it, and would be held at the same point.
-    pub(crate) fn equal_before(&self, call: usize, is_after_commit: bool) -> usize {
-        let BaselineCall { request, position, .. } = &self.calls[call];
+    /// Returns whether a read is a worker's poll for jobs: it comes again and again, or goes on after the job.
+    pub(crate) fn is_poll(&self, request: &Request) -> bool {
+        let is_same = |own: &Arc<Request>| {
+            own.is_read() && own.is_like(request) && own.summary.endpoint == request.summary.endpoint
+        };
+        let requests = &self.run.requests;
+        self.is_async
+            && (requests.iter().filter(|own| is_same(own)).count() > 2 || requests.last().is_some_and(is_same))
+    }
+
+    /// Returns whether it sends a message to the recipient of this one.
+    pub(crate) fn also_writes_to(&self, message: &Effect) -> bool {
+        let is_same =
+            |expected: &Expected| expected.effect.class == message.class && expected.effect.target == message.target;
+        self.expected.iter().any(is_same)
+    }
+
+    /// Returns how many requests before the one at a position cannot be told from it, and would be held at the same point.
+    pub(crate) fn equal_before(&self, position: usize, is_after_commit: bool) -> usize {
+        let request = &self.run.requests[position];
         let is_held = |at: &usize| match self.run.requests[*at].outcome {
             Some(Outcome::Accepted) => true,
             Some(Outcome::Replayed) => is_after_commit,
             _ => !is_after_commit,
         };
         let equal = self.nearest(request, &self.run.id).into_iter();
-        equal.filter(|at| at < position).filter(is_held).count()
+        equal.filter(|at| *at < position).filter(is_held).count()
     }
+}
+
+/// Returns the reads of a run that have a partner in the second run.
+fn reads(run: &Run, partners: &[Option<usize>]) -> Vec<BaselineRead> {
+    let marked = run.marked();
+    let requests = run.requests.iter().enumerate();
+    let reads = requests.filter(|(position, request)| request.is_read() && partners[*position].is_some());
+    let read = |(position, request): (usize, &Arc<Request>)| BaselineRead {
+        request: Arc::clone(request),
+        position,
+        is_marked: marked.contains(&request.id),
+        origin: CallOrigin::default(),
+    };
+    reads.map(read).collect()
 }
 
 fn is_marked(run: &Run) -> bool {

@@ -1,16 +1,28 @@
 //! The verdict on the run without faults: equal effects are duplicates, unless distinct stable keys show that both were meant.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::Judgement;
 use super::baseline::Baseline;
 use super::doubt::Doubt;
 use super::state::Effect;
 use super::unmodelled::update_without_match;
+use super::{Judgement, Loss};
 use crate::drill::assumption::is_excused;
 use crate::drill::observed::{Request, Run, TryReason};
 use crate::ledger::Outcome;
 use crate::text::is_uuid;
+
+/// The parts of the names of fields that say who pays, and for what.
+const PAYMENT_FIELDS: [&str; 7] = [
+    "customer",
+    "description",
+    "metadata",
+    "note",
+    "order",
+    "reference",
+    "Reference",
+];
 
 /// Judges the run without faults. `others` are the other runs, which may show that keys are stable.
 pub(crate) fn judge_baseline(baseline: &Baseline, others: &[&Run]) -> Judgement {
@@ -62,12 +74,52 @@ pub(crate) fn judge_baseline(baseline: &Baseline, others: &[&Run]) -> Judgement 
     });
     judgement.doubt = judgement.doubt.take().or(rejected).or(varies);
     judgement.weigh_unmodelled(baseline, &baseline.run);
+    let reused =
+        reused_key(&baseline.run).and_then(|first| baseline.calls.iter().position(|call| call.request.id == first.id));
+    judgement.loss = reused.map(Loss::ReusedKey);
     let unmatched = update_without_match(&baseline.run, &baseline.assumptions);
     judgement.doubt = judgement
         .doubt
         .take()
         .or(unmatched.map(|endpoint| Doubt::NoMatch(endpoint.to_owned())));
     judgement
+}
+
+/// Returns a write whose key came again with another request, which was then replayed or rejected and never made.
+pub(crate) fn reused_key(run: &Run) -> Option<&Request> {
+    let is_same = |one: &Request, other: &Request| {
+        (&one.summary.endpoint, &one.summary.fields) == (&other.summary.endpoint, &other.summary.fields)
+    };
+    let writes = || run.requests.iter().filter(|request| request.wrote());
+    let is_turned_away = |request: &&Arc<Request>| {
+        let is_known_key = request.outcome == Some(Outcome::Replayed) || request.summary.key_mismatch;
+        is_known_key && !writes().any(|write| is_same(write, request))
+    };
+    run.requests.iter().filter(is_turned_away).find_map(|second| {
+        let has_key =
+            |first: &&Arc<Request>| first.provider == second.provider && first.summary.key == second.summary.key;
+        writes().find(has_key).map(Arc::as_ref)
+    })
+}
+
+/// Returns two payments that nothing tells apart but their keys, their means or their operations.
+pub(crate) fn like_payments(baseline: &Baseline) -> Option<[usize; 2]> {
+    let is_payment = |effect: &Effect| effect.class == "payment" && effect.change.title.is_some() && !effect.is_removed;
+    let mut seen = BTreeMap::new();
+    for expected in baseline
+        .expected
+        .iter()
+        .filter(|expected| is_payment(&expected.effect) && !baseline.has_samples)
+    {
+        let fields = expected.effect.request.summary.fields.iter();
+        let telling: Vec<_> = fields
+            .filter(|(name, _)| PAYMENT_FIELDS.iter().any(|part| name.contains(part)))
+            .collect();
+        if let Some(first) = seen.insert((&expected.effect.change.title, telling), expected.call) {
+            return Some([first, expected.call]);
+        }
+    }
+    None
 }
 
 /// Returns whether a key looks like a hash, which may be made from the event. A random UUID is none.

@@ -4,13 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::baseline::{Baseline, Expected};
+use super::content::Overlap;
 use super::signature::{Score, without_run, words};
 use super::state::Effect;
+use crate::drill::assumption::{Assumed, is_assumed};
 use crate::drill::observed::Run;
 use crate::ledger::summary::{Action, Category};
-
-/// The beginnings of words by which a message reports a problem. They decide only where the order of the calls does not.
-const PROBLEM_WORDS: &str = "alert already attention cannot check could declin duplicate error exception fail ignor problem review skip stuck timeout unable unknown unsure";
 
 /// The end state of a run beside that of the baseline.
 #[derive(Debug, Default)]
@@ -19,13 +18,15 @@ pub(crate) struct Comparison {
     pub(crate) found: Vec<Vec<Effect>>,
     /// The effects that the baseline lacks.
     pub(crate) extras: Vec<Effect>,
+    /// The effects that may be an expected one in other words, each with the index of that one.
+    pub(crate) unclear: Vec<(usize, Effect)>,
 }
 
 /// Compares the effects of a run in which this call failed with the baseline.
 pub(crate) fn compare(baseline: &Baseline, run: &Run, effects: Vec<Effect>, failed_call: Option<usize>) -> Comparison {
     let mut comparison = Comparison {
         found: vec![Vec::new(); baseline.expected.len()],
-        extras: Vec::new(),
+        ..Comparison::default()
     };
     let mut ranked: Vec<_> = effects
         .into_iter()
@@ -60,20 +61,23 @@ pub(crate) fn compare(baseline: &Baseline, run: &Run, effects: Vec<Effect>, fail
         };
         let best = candidates.iter().find(is_fallback).or(best);
         let was_addressed = candidates.iter().any(|(at, _)| is_failed(*at));
-        let is_same = |(at, score): &&(usize, Score)| {
-            let (expected, found) = (&baseline.expected[*at], &comparison.found[*at][..]);
-            let candidate = Candidate {
-                run,
-                expected,
-                found,
-                effect: &effect,
-                score: *score,
-            };
-            candidate.is_same_work(was_addressed)
+        let Some(&(at, score)) = best else {
+            comparison.extras.push(effect);
+            continue;
         };
-        match best.filter(is_same) {
-            Some((at, _)) => comparison.found[*at].push(effect),
-            None => comparison.extras.push(effect),
+        let candidate = Candidate {
+            baseline,
+            run,
+            expected: &baseline.expected[at],
+            found: &comparison.found[at],
+            effect: &effect,
+            score,
+            was_addressed,
+        };
+        match candidate.reading() {
+            Reading::SameWork => comparison.found[at].push(effect),
+            Reading::Extra => comparison.extras.push(effect),
+            Reading::Unclear => comparison.unclear.push((at, effect)),
         }
     }
     let all = comparison.found.iter_mut().chain([&mut comparison.extras]);
@@ -122,84 +126,113 @@ fn title(effect: &Effect) -> BTreeSet<String> {
 
 /// An effect of a run, beside the expected one that it resembles most.
 struct Candidate<'c> {
+    baseline: &'c Baseline,
     run: &'c Run,
     expected: &'c Expected,
     /// The effects of the run that were assigned to the expected one so far.
     found: &'c [Effect],
     effect: &'c Effect,
     score: Score,
+    /// Whether it goes where the failed call went.
+    was_addressed: bool,
+}
+
+/// What an effect is, beside an expected one.
+enum Reading {
+    SameWork,
+    /// An alert or a log entry.
+    Extra,
+    /// Only the user can know.
+    Unclear,
 }
 
 impl Candidate<'_> {
-    /// Returns whether the effect does the expected work, although its words may differ. Otherwise it is an alert or a log entry.
-    ///
-    /// Whatever goes where the failed call went is its retry. Elsewhere, other words are the same work only in a later try of the job.
-    fn is_same_work(&self, was_addressed: bool) -> bool {
-        let Self { run, found, effect, .. } = self;
-        let category = effect.change.category;
-        if !effect.adds_up() || matches!(category, Category::Money | Category::Cost) {
-            return true;
+    fn reading(&self) -> Reading {
+        let category = self.effect.change.category;
+        if !self.effect.adds_up() || matches!(category, Category::Money | Category::Cost) || self.is_exact() {
+            return Reading::SameWork;
         }
-        // A recipient who changes from run to run matches any, but a retry goes to that of its own run.
-        let is_other_recipient = category == Category::Message
-            && effect.is_modelled()
-            && effect.target != self.expected.effect.target
-            && found.iter().all(|known| known.target != effect.target);
-        let own_try = run.try_number(effect.request.id);
-        let follows_failure = run
-            .failed
-            .iter()
-            .any(|id| *id < effect.request.id && run.try_number(*id) == own_try);
-        // Any text fits one that is new in each run, so the end of its try decides.
-        let is_vague =
-            category == Category::Message && !title(&self.expected.effect).is_subset(&self.expected.pattern.words());
-        let is_alert = self.reports_problem() || (is_vague && follows_failure && run.has_failed_at(effect.request.id));
-        let is_exact = self.score.fits() && !is_alert;
-        if is_other_recipient {
-            return is_exact || (found.is_empty() && !is_alert);
-        }
-        if was_addressed
-            || is_exact
-            || (!is_vague && self.only_adds_words())
-            || (!is_vague && found.is_empty() && self.keeps_most_words())
-        {
-            return true;
-        }
-        let is_in_later_try = found.iter().all(|known| run.try_number(known.request.id) < own_try);
-        let takes_its_place = run.failed.is_empty() || (!follows_failure && is_in_later_try);
-        match category {
-            Category::Record if !effect.is_modelled() => !(follows_failure && is_alert),
-            Category::Record => !is_alert && (takes_its_place || found.is_empty()),
-            _ => !is_alert && takes_its_place,
-        }
-    }
-
-    /// Returns whether a message is the expected one with a value missing, as after a swallowed error.
-    fn keeps_most_words(&self) -> bool {
-        let (own, expected) = (title(self.effect), title(&self.expected.effect));
-        let has_most = |wanted: &BTreeSet<String>, own: &BTreeSet<String>| {
-            wanted.intersection(own).count() * 10 >= wanted.len() * 7
+        let overlap = Overlap::of(self.effect, [&self.expected.effect, &self.expected.twin]);
+        let reading = match category {
+            Category::Message => self.reading_of_message(overlap),
+            _ => self.reading_of_record(overlap),
         };
-        let is_close =
-            has_most(&expected, &own) && has_most(&self.expected.pattern.words(), &self.effect.signature.words());
-        !expected.is_empty() && is_close && (own == expected || !self.reports_problem())
+        let is_declared = |kind| is_assumed(&self.baseline.assumptions, kind, &self.effect.request.summary.endpoint);
+        match reading {
+            Reading::Extra | Reading::Unclear if is_declared(Assumed::Retry) => Reading::SameWork,
+            Reading::Unclear if is_declared(Assumed::Alert) => Reading::Extra,
+            reading => reading,
+        }
     }
 
-    /// Returns whether a message is the expected one with a longer text, or with a longer subject and the same text.
-    fn only_adds_words(&self) -> bool {
-        let (own, expected) = (title(self.effect), title(&self.expected.effect));
-        let has_all_words = self.expected.pattern.words().is_subset(&self.effect.signature.words());
-        !expected.is_empty() && has_all_words && (own == expected || !self.reports_problem())
+    /// Returns whether it has all the words that both runs of the baseline had.
+    fn is_exact(&self) -> bool {
+        // Any text fits one that is new in each run, so the end of its try decides.
+        let is_vague = self.effect.change.category == Category::Message
+            && !title(&self.expected.effect).is_subset(&self.expected.pattern.words());
+        self.score.fits() && !(is_vague && self.follows_failure() && self.run.has_failed_at(self.effect.request.id))
     }
 
-    fn reports_problem(&self) -> bool {
-        let mut new_words = self
-            .effect
-            .signature
-            .words()
-            .into_iter()
-            .filter(|word| !self.expected.words.contains(word));
-        new_words.any(|word| PROBLEM_WORDS.split(' ').any(|start| word.starts_with(start)))
+    /// Returns whether a request failed before it, in the same try of the job.
+    fn follows_failure(&self) -> bool {
+        let (run, own) = (self.run, self.effect.request.id);
+        run.failures()
+            .any(|id| id < own && run.try_number(id) == run.try_number(own))
+    }
+
+    fn reading_of_message(&self, overlap: Overlap) -> Reading {
+        let Self { run, found, effect, .. } = self;
+        let mut failed = run.requests.iter().filter(|request| run.failed.contains(&request.id));
+        // A recipient who changes from run to run matches any, but a retry goes to that of its own run.
+        let is_other_recipient = effect.is_modelled()
+            && effect.target != self.expected.effect.target
+            && found.iter().all(|known| known.target != effect.target)
+            && !failed.any(|request| request.mentions(&effect.change.target));
+        if is_other_recipient && !(found.is_empty() && overlap.keeps_most) {
+            Reading::Extra
+        } else if !overlap.keeps_most {
+            if self.was_addressed {
+                Reading::Unclear
+            } else {
+                Reading::Extra
+            }
+        } else if self.was_addressed || run.failed.is_empty() {
+            Reading::SameWork
+        } else if overlap.is_mostly_new {
+            // Nothing asks for a retry when another call has failed, and an alert may quote a short message.
+            Reading::Extra
+        } else if !self.follows_failure() || found.is_empty() || (overlap.keeps_all && self.follows_original()) {
+            Reading::SameWork
+        } else {
+            Reading::Unclear
+        }
+    }
+
+    /// Returns whether the expected effect had happened before it. What comes before an original is no retry of it.
+    fn follows_original(&self) -> bool {
+        let mut earlier = self
+            .found
+            .iter()
+            .filter(|known| known.request.id < self.effect.request.id);
+        earlier.any(|known| self.expected.pattern.score(&known.signature).fits())
+    }
+
+    fn reading_of_record(&self, overlap: Overlap) -> Reading {
+        let is_modelled = self.effect.is_modelled();
+        if self.was_addressed || self.found.is_empty() || (overlap.keeps_all && !self.follows_failure()) {
+            Reading::SameWork
+        } else if !self.follows_failure() {
+            // It may be the record again, or an entry about the second delivery.
+            if is_modelled {
+                Reading::Unclear
+            } else {
+                Reading::SameWork
+            }
+        } else if !is_modelled && overlap.keeps_most {
+            Reading::Unclear
+        } else {
+            Reading::Extra
+        }
     }
 }
 
@@ -229,6 +262,7 @@ pub(crate) fn count(expected: &Expected, found: &[Effect]) -> usize {
     let left = amount(done().filter(|effect| !effect.is_removed));
     match amount(done()) {
         all if all < wanted => 0,
+        _ if left == 0 && expected.effect.class == "payment" && !expected.effect.is_removed => 0,
         _ => usize::try_from(left.div_ceil(wanted).max(1)).unwrap_or(usize::MAX),
     }
 }

@@ -28,6 +28,8 @@ pub(crate) enum Doubt {
     UnprovenKeys(usize),
     /// The repeat of this update wrote another number, or a longer text or list.
     Recalculated(usize),
+    /// Something with other content went where this call goes. It may be its retry, or an alert.
+    OtherContent(usize),
     /// The verdict depends on what this endpoint or host does.
     UnknownService(String),
     /// The verdict depends on a call that its mock did not understand.
@@ -54,9 +56,11 @@ impl Doubt {
     /// Returns the call whose repeat is in doubt.
     pub(crate) fn call(&self) -> Option<usize> {
         match self {
-            Self::UnknownKey(call) | Self::UnknownWrite(call) | Self::UnprovenKeys(call) | Self::Recalculated(call) => {
-                Some(*call)
-            }
+            Self::UnknownKey(call)
+            | Self::UnknownWrite(call)
+            | Self::UnprovenKeys(call)
+            | Self::Recalculated(call)
+            | Self::OtherContent(call) => Some(*call),
             _ => None,
         }
     }
@@ -72,9 +76,10 @@ pub(crate) fn of_run(name: ScenarioName, run: &Run) -> Option<Doubt> {
             "A call came that could belong to several runs.".to_owned(),
         ));
     }
+    let has_fired = run.fired && (name.second.is_none() || !run.second_faults.is_empty());
     disturbance(name, run)
         .map(Doubt::Disturbed)
-        .or((!run.fired).then_some(Doubt::NotFired))
+        .or((!has_fired).then_some(Doubt::NotFired))
 }
 
 /// Returns a doubt if an event was to come again after a success, but only its second delivery did the work.

@@ -1,12 +1,9 @@
 //! Whether a failed job has shown what it does next. A queue or an outbox may retry it long after the drill has ended.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::baseline::Baseline;
 use super::compare::Comparison;
-use super::signature::words;
-use super::state::Effect;
 use crate::drill::assumption::{Assumed, is_assumed};
 use crate::drill::observed::{Request, Run, TryReason};
 use crate::drill::scenario::{Injection, ScenarioName};
@@ -39,9 +36,10 @@ pub(crate) fn backlog(baseline: &Baseline, run: &Run, call: usize) -> Option<Bac
 /// What a job has shown after its failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Sequel {
-    /// It came back to the failed call or handed over to a person, or nothing can retry it later.
+    /// It came back to the failed call, or nothing can retry it later.
     Seen,
-    /// It went on without the failed call, or a prompt sweeper left it alone. The drill assumes that no retry follows.
+    /// It went on without the failed call, sent an alert or was refused for good, or a prompt sweeper left it alone.
+    /// The drill assumes that no retry follows.
     PassedOver,
     /// A retry may still come.
     Unknown,
@@ -63,10 +61,14 @@ pub(crate) fn sequel(baseline: &Baseline, name: ScenarioName, run: &Run, compari
     let is_seen = (has_returned_to(baseline, run, call, comparison) && !has_failed_again)
         || is_harmless
         || run.sweeper_alerted
-        || comparison.extras.iter().any(is_final_alert)
         || is_assumed(&baseline.assumptions, Assumed::NotRetried, endpoint);
+    let has_alerted = comparison
+        .extras
+        .iter()
+        .any(|extra| extra.change.category == Category::Message);
     match backlog {
         _ if is_seen => Sequel::Seen,
+        _ if has_alerted || name.scenario.is_refusal() => Sequel::PassedOver,
         Backlog::Queue if has_gone_on(baseline, run, call, comparison) && !has_failed_again => Sequel::PassedOver,
         Backlog::Sweeper if run.is_sweeper_prompt => Sequel::PassedOver,
         _ => Sequel::Unknown,
@@ -125,18 +127,4 @@ fn has_returned_to(baseline: &Baseline, run: &Run, call: usize, comparison: &Com
     let mut effects = comparison.found[baseline.calls[call].main].iter();
     after_failure(run).any(|request| is_look_up(request) || is_retry(request))
         || effects.any(|effect| effect.request.id > run.failed_after)
-}
-
-fn is_final_alert(extra: &Effect) -> bool {
-    let has = |words: &BTreeSet<String>, wanted: &str| wanted.split(' ').any(|word| words.contains(word));
-    // In "Could not send it. Will retry.", the negation is not about the retry.
-    let fields = extra.change.fields.as_ref().unwrap_or(&extra.request.summary.fields);
-    let mut clauses = fields
-        .values()
-        .flat_map(|text| text.split(['.', ',', ';', ':', '!', '\n']))
-        .map(words);
-    let announces_retry =
-        clauses.any(|clause| has(&clause, "retry retrying retried again attempt") && !has(&clause, "not no never t"));
-    let has_given_up = has(&extra.signature.words(), "manually gave giving");
-    extra.change.category == Category::Message && (has_given_up || !announces_retry)
 }

@@ -1,26 +1,30 @@
 //! The verdict on one run: a pure function of what was observed.
 //!
 //! `state` folds a run's requests into what exists at its end, and `compare` holds that against the `baseline`, by the likeness that
-//! `signature` defines. `doubt`, `failed_job`, `recalculation` and `unmodelled` find the reasons why a run proves nothing.
+//! `signature` and `content` define. `two_events` and `failed_read` add what only those histories can show. `doubt`,
+//! `failed_job`, `recalculation` and `unmodelled` find the reasons why a run proves nothing.
 
 mod baseline;
 mod baseline_verdict;
 mod compare;
+mod content;
 mod doubt;
 mod failed_job;
+mod failed_read;
 mod neighbours;
 mod recalculation;
 mod scenario_result;
 mod signature;
 pub(crate) mod state;
+mod two_events;
 pub(crate) mod unmodelled;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(crate) use self::baseline::{Baseline, Expected};
-pub(crate) use self::baseline_verdict::judge_baseline;
-use self::compare::{compare, count};
+pub(crate) use self::baseline_verdict::{judge_baseline, like_payments, reused_key};
+use self::compare::{Comparison, compare, count};
 pub(crate) use self::doubt::{Doubt, disturbance};
 use self::failed_job::Sequel;
 pub(crate) use self::failed_job::{Backlog, backlog, has_failed_again};
@@ -31,7 +35,7 @@ pub(crate) use self::signature::{RUN, Signature, pair, without_run};
 pub(crate) use self::state::{Effect, KEY_FIELD};
 pub(crate) use self::unmodelled::{OpenCalls, UnmodelledCall};
 use super::observed::{Request, Run, TryReason};
-use super::scenario::{Redelivery, ScenarioName};
+use super::scenario::{Injection, Redelivery, ScenarioName};
 use crate::ledger::Outcome;
 use crate::ledger::summary::{Action, Category};
 
@@ -97,6 +101,8 @@ pub(crate) enum Loss {
     KeyMismatch(usize),
     /// After this run, later events no longer made this call.
     LaterEvents(usize),
+    /// Even without a fault, another request has the key of this call, and so takes no effect.
+    ReusedKey(usize),
 }
 
 impl Judgement {
@@ -113,6 +119,23 @@ impl Judgement {
 
 /// Compares the end state of a run with the baseline's.
 pub(crate) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judgement {
+    match &run.other_id {
+        Some(other_id) if name.scenario.has_two_events() => two_events::judge_both(baseline, name, run, other_id),
+        Some(_) => judge_event(baseline, name, &run.without_other_event()),
+        None => judge_event(baseline, name, run),
+    }
+}
+
+/// Returns the count that says more: the higher one of a repeat, or else the lower one.
+fn worse_count(one: usize, other: usize) -> usize {
+    if one.max(other) > 1 {
+        one.max(other)
+    } else {
+        one.min(other)
+    }
+}
+
+fn judge_event(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judgement {
     let run = &*baseline.without_recurring(run);
     let failed_call = name.faulted_call().filter(|_| !run.failed.is_empty());
     let effects = state::effects(&run.requests, &run.id, &baseline.assumptions);
@@ -123,20 +146,24 @@ pub(crate) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judge
     };
     for (expected, found) in baseline.expected.iter().zip(&comparison.found) {
         let (call, count) = (expected.call, count(expected, found));
-        let shown = &mut judgement.counts[call];
-        *shown = if count > 1 || *shown > 1 {
-            count.max(*shown)
-        } else {
-            count.min(*shown)
-        };
+        judgement.counts[call] = worse_count(judgement.counts[call], count);
         match count {
             _ if !expected.effect.matters() => {}
             // What changed nothing in the baseline cannot be lost.
             0 if expected.effect.change.action == Action::Unchanged => {}
+            0 if name.scenario.is_refusal() && failed_call.is_some() => {}
             0 if !judgement.missing.contains(&call) => judgement.missing.push(call),
             0 | 1 => {}
             _ => judgement.add_repeat(Some(call), found, count),
         }
+    }
+    judgement.add_unclear(baseline, &comparison);
+    if name.has_fault(Injection::FailRead) {
+        judgement
+            .duplicates
+            .extend(failed_read::created_again(baseline, run, &comparison.extras));
+        let changed = failed_read::changed_update(baseline, run, &comparison);
+        judgement.doubt = judgement.doubt.take().or(changed.map(Doubt::Recalculated));
     }
     let sequel = failed_job::sequel(baseline, name, run, &comparison);
     judgement.assumes_no_retry = sequel == Sequel::PassedOver;
@@ -144,7 +171,7 @@ pub(crate) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judge
     judgement
         .extras
         .retain(|extra| extra.change.action != Action::Unchanged);
-    judgement.add_repeated_extras(run);
+    judgement.add_repeated_extras(baseline, run);
     let is_alerted = judgement
         .extras
         .iter()
@@ -162,8 +189,10 @@ pub(crate) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judge
         _ => (!judgement.missing.is_empty() && !judgement.is_reported).then_some(Loss::Silent),
     };
     let is_silent = judgement.loss == Some(Loss::Silent);
+    // Behind a queue or a sweeper, work that is missing now may still be done.
+    let may_follow = is_silent && name.is_extended() && (baseline.is_async || baseline.has_named_sweeper);
     judgement.doubt = doubt::of_run(name, run)
-        .or((sequel == Sequel::Unknown).then_some(Doubt::JobNotRetried))
+        .or((sequel == Sequel::Unknown || may_follow).then_some(Doubt::JobNotRetried))
         .or(doubt::of_redelivery(baseline, name, run))
         .or(judgement.doubt.take())
         .or_else(|| doubt::unknown_extra(baseline, &judgement.extras, failed_call, is_silent))
@@ -174,6 +203,22 @@ pub(crate) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judge
 }
 
 impl Judgement {
+    /// Raises a doubt for an effect that may or may not be a retry.
+    fn add_unclear(&mut self, baseline: &Baseline, comparison: &Comparison) {
+        let Some((at, effect)) = comparison.unclear.first() else {
+            return;
+        };
+        let call = baseline.expected[*at].call;
+        self.doubt = Some(Doubt::OtherContent(call));
+        self.possible_duplicates
+            .extend(comparison.found[*at].first().map(|first| Duplicate {
+                call: Some(call),
+                first: first.clone(),
+                repeat: effect.clone(),
+                count: 2,
+            }));
+    }
+
     /// Turns into a doubt each duplicate that a second run made behind a guard which the drill has replaced.
     fn weigh_replaced(&mut self, baseline: &Baseline, name: ScenarioName, run: &Run) {
         let guard = |duplicate: &Duplicate| {
@@ -213,13 +258,22 @@ impl Judgement {
     }
 
     /// Adds what only a failure causes, such as a refund, if it was done twice. An alert may come once for each failure and each try.
-    fn add_repeated_extras(&mut self, run: &Run) {
+    fn add_repeated_extras(&mut self, baseline: &Baseline, run: &Run) {
         let extras: Vec<_> = self
             .extras
             .iter()
             .filter(|extra| extra.adds_up() && extra.matters())
             .cloned()
             .collect();
+        // An email to a recipient of the baseline is no mere alert.
+        let is_resent_to_customer = |one: &Effect, found: &[Effect]| {
+            let own_try = run.try_number(one.request.id);
+            let in_try = found.iter().filter(|other| run.try_number(other.request.id) == own_try);
+            run.second_faults.contains(&one.request.id)
+                && one.class == "email"
+                && baseline.also_writes_to(one)
+                && in_try.count() > 1
+        };
         let repeats = |one: &Effect| {
             let is_money = one.change.category == Category::Money;
             let is_same_sum = |other: &Effect| (&other.class, &other.change.title) == (&one.class, &one.change.title);
@@ -229,9 +283,11 @@ impl Judgement {
                 .cloned()
                 .collect();
             // Each of several duplicate payments may get a refund of its own.
-            let allowed = match is_money {
-                true => self.duplicates.iter().map(|duplicate| duplicate.count - 1).sum(),
-                false => run.tries.len().max(run.failed.len()),
+            let allowed = match one.change.category {
+                Category::Money => self.duplicates.iter().map(|duplicate| duplicate.count - 1).sum(),
+                Category::Record if run.second_faults.contains(&one.request.id) => 1,
+                _ if is_resent_to_customer(one, &found) => 1,
+                _ => run.tries.len().max(run.failures().count()),
             };
             (found.len() > allowed.max(1)).then_some(found)
         };

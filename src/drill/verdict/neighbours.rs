@@ -77,6 +77,10 @@ impl Neighbours {
         found
     }
 
+    pub(crate) fn are_known(&self) -> bool {
+        !self.noise.is_empty()
+    }
+
     /// Removes the calls of others from a run.
     pub(crate) fn remove(&self, run: &mut Run) {
         let marked = run.marked();

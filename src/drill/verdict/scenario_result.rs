@@ -4,7 +4,7 @@ use super::baseline::Baseline;
 use super::doubt::Doubt;
 use super::{Duplicate, Judgement, Loss, Verdict, judge};
 use crate::drill::observed::{Run, TryReason};
-use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
+use crate::drill::scenario::{Injection, Redelivery, ScenarioName, Step};
 
 /// A run of a scenario, its verdict, and what other runs add to that.
 #[derive(Clone, Debug)]
@@ -22,6 +22,8 @@ pub(crate) struct ScenarioResult {
     pub(crate) disagreement: Option<String>,
     /// What later events no longer did after it.
     pub(crate) blockage: Option<Blockage>,
+    /// The scenario whose run it continues, if it is about what a provider did later.
+    pub(crate) continues: Option<ScenarioName>,
 }
 
 /// A call that later events no longer make, as behind a lock that a killed process has left.
@@ -60,6 +62,7 @@ impl ScenarioResult {
             is_race: false,
             disagreement: None,
             blockage: None,
+            continues: None,
         }
     }
 
@@ -78,6 +81,9 @@ impl ScenarioResult {
 
     /// Judges the run as it stands now.
     pub(crate) fn judge_again(&mut self, baseline: &Baseline) {
+        if self.name.scenario.has(Step::DaysPass) {
+            return;
+        }
         self.judgement = judge(baseline, self.name, &self.run);
         if let Some(blockage) = &self.blockage {
             self.judgement.loss = Some(Loss::LaterEvents(blockage.call));
@@ -88,6 +94,11 @@ impl ScenarioResult {
 
     pub(crate) fn verdict(&self) -> Verdict {
         self.judgement.verdict()
+    }
+
+    /// Returns whether its run took one stretch of time, and so can be the cause of what follows that.
+    pub(crate) fn has_own_time(&self) -> bool {
+        !(self.name.scenario.has(Step::OtherEvents) || self.name.scenario.has(Step::DaysPass))
     }
 
     /// Iterates over what exists too often, including the repeats that are only a doubt.

@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use twox_hash::XxHash3_128;
+use unicode_width::UnicodeWidthChar as _;
 
 use crate::text::is_uuid;
 
@@ -245,7 +246,10 @@ pub(crate) fn masked(text: &str) -> String {
     while let Some(first) = rest.chars().next() {
         let length = match rest.get(..36).filter(|start| is_uuid(start)) {
             Some(uuid) => uuid.len(),
-            None if first.is_alphanumeric() => rest.find(|c: char| !c.is_alphanumeric()).unwrap_or(rest.len()),
+            None if first.is_alphanumeric() => {
+                let ends_word = |c: char| !c.is_alphanumeric() || is_unspaced(c) != is_unspaced(first);
+                rest.find(ends_word).unwrap_or(rest.len())
+            }
             None => first.len_utf8(),
         };
         let (word, behind) = rest.split_at(length);
@@ -255,6 +259,13 @@ pub(crate) fn masked(text: &str) -> String {
         rest = behind;
     }
     masked
+}
+
+/// Returns whether a letter is of a script in which no space ends a word: a wide one of East Asia, Thai, Lao, Myanmar or Khmer.
+pub(crate) fn is_unspaced(letter: char) -> bool {
+    !letter.is_ascii()
+        && (letter.width() == Some(2)
+            || matches!(letter, '\u{e00}'..='\u{eff}' | '\u{1000}'..='\u{109f}' | '\u{1780}'..='\u{17ff}'))
 }
 
 /// Returns whether a text is a masked one with any token in place of each masked token. A random token can happen to have no digit.

@@ -12,6 +12,9 @@ pub(crate) const KEY_FIELD: &str = "#key";
 /// The name under which it has the target or the endpoint.
 pub(crate) const TARGET_FIELD: &str = "#target";
 
+/// The kinds of records that are made for one try of a payment.
+const PAYMENT_PARTS: [&str; 3] = ["order", "payment_method", "source"];
+
 /// One side effect of a run.
 #[derive(Clone, Debug)]
 pub(crate) struct Effect {
@@ -22,7 +25,7 @@ pub(crate) struct Effect {
     /// Its target, without the number of the run.
     pub(crate) target: String,
     pub(crate) signature: Signature,
-    /// Whether a later request of the run deleted it.
+    /// Whether a later request of the run deleted or cancelled it.
     pub(crate) is_removed: bool,
     /// Whether a repeat with the same key would have no effect.
     pub(crate) enforces_key: bool,
@@ -71,6 +74,7 @@ pub(crate) fn effects(requests: &[Arc<Request>], run: &str, assumptions: &[Assum
         if is_replay || assumes(Assumed::ReadOnly) {
             continue;
         }
+        remove_cancelled(&mut effects, request);
         for change in &summary.changes {
             let mut effect = effect(request, change, run);
             let endpoint = match change.fields.as_ref().is_some_and(|fields| fields.contains_key("sql")) {
@@ -83,6 +87,7 @@ pub(crate) fn effects(requests: &[Arc<Request>], run: &str, assumptions: &[Assum
             if is_assumed(assumptions, Assumed::Repeatable, &endpoint) {
                 effect.change.category = Category::Cost;
             }
+            effect.is_removed = is_declined(request) && effect.change.category == Category::Record;
             effect.enforces_key |= assumes(Assumed::KeyEnforced);
             if change.action == Action::Deleted {
                 remove(&mut effects, &effect);
@@ -127,9 +132,9 @@ fn remove(effects: &mut [Effect], deletion: &Effect) {
             "" => effect.target == deletion.target,
             id => effect.change.id == id,
         };
-        // A provider lets money be deleted only before it has moved, as an invoice item that is not billed yet.
-        let is_unbilled = effect.change.category == Category::Money
-            && deletion.change.kind == format!("{}_delete", effect.change.kind);
+        // A provider lets money be deleted or cancelled only before it has moved, as an invoice item that is not billed yet.
+        let verb = deletion.change.kind.strip_prefix(&effect.change.kind);
+        let is_unbilled = effect.change.category == Category::Money && matches!(verb, Some("_delete" | "_cancel"));
         let is_record =
             (effect.change.category == Category::Record || is_unbilled) && effect.change.action == Action::Created;
         let is_there = !effect.is_removed && effect.request.provider == deletion.request.provider;
@@ -138,6 +143,32 @@ fn remove(effects: &mut [Effect], deletion: &Effect) {
             left -= effect.change.count;
         }
     }
+}
+
+fn is_declined(request: &Request) -> bool {
+    request.summary.can_decline && matches!(request.status, Some(402 | 422))
+}
+
+/// Marks what a request takes back along with its own changes, and what served only a payment that is declined.
+fn remove_cancelled(effects: &mut [Effect], request: &Request) {
+    let summary = &request.summary;
+    for effect in effects.iter_mut().filter(|effect| !effect.change.id.is_empty()) {
+        let Change { id, kind, .. } = &effect.change;
+        let is_part_of_payment = || {
+            let is_named =
+                summary.endpoint.contains(id) || (PAYMENT_PARTS.contains(&kind.as_str()) && request.mentions(id));
+            is_named && effect.change.category == Category::Record
+        };
+        effect.is_removed |= summary.cancels.contains(id) || (is_declined(request) && is_part_of_payment());
+    }
+}
+
+/// A request without its numbers and ids.
+pub(crate) type Shape = (String, Vec<(String, String)>);
+
+pub(crate) fn request_shape(request: &Request, run: &str) -> Shape {
+    let operation = format!("{} {}", request.provider, request.operation);
+    (operation, request_signature(request, run).shape())
 }
 
 /// Returns the signature of a whole request. That of a relayed one lacks the body, which a held request has not sent yet.

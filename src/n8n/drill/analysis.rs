@@ -6,8 +6,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use crate::drill::target::{RunNotes, Runtime, TargetKind, TargetSummary, TargetTraits};
 use crate::drill::wording::in_quotes;
 use crate::n8n::analysis::{keeps_history, uses_server, uses_unmocked_store};
-use crate::n8n::model::{Change, ChangeKind, Execution, Node, TriggerKind, is_claim_node, uses_claims};
-use crate::n8n::prepare::{Bundle, RETRY_PAUSE, SHORT_TIMEOUT, Variant, WorkingCopy};
+use crate::n8n::model::{
+    Change, ChangeKind, Execution, Node, TriggerKind, is_claim_node, longest_interval, uses_claims,
+};
+use crate::n8n::prepare::{Bundle, RETRY_PAUSE, SHORT_TIMEOUT, StartedTrigger, Variant, WorkingCopy};
 
 /// The label of a remark about a credential that is used in place of another.
 pub(crate) const CREDENTIAL_REMARK: &str = "Credential";
@@ -67,11 +69,19 @@ impl WorkflowAnalysis {
         );
         let uses_database = bundle.nodes().any(uses_server);
         let reads_clock = |node: &Node| !uses_claims(node) && !is_claim_node(node) && node.mentions_any(&CLOCK_WORDS);
+        let interval_of =
+            |trigger: &StartedTrigger| longest_interval(bundle.copies[trigger.copy].graph.get(&trigger.node));
+        let has_samples_of_run = |copy: &WorkingCopy| {
+            !copy.stubs.is_empty() || !copy.completed.is_empty() || copy.samples.counts().any(|(_, rows)| rows > 0)
+        };
         TargetTraits {
             reports_errors: bundle.reports_errors(),
             can_come_twice: bundle.trigger_kind == TriggerKind::Sender,
             may_read_clock: uses_database || bundle.nodes().any(reads_clock),
             ticks,
+            tick_interval: interval_of(&bundle.triggers[0]),
+            sweep_interval: bundle.own_sweepers().filter_map(interval_of).min(),
+            shares_samples: bundle.copies.iter().any(has_samples_of_run),
             resumes_after_kill: ticks || has_sweepers || bundle.reports_errors() || bundle.has_error_handler(),
             resets: self.resets,
             uses_database,

@@ -47,9 +47,10 @@ impl Target for WorkflowTarget {
         &self.traits
     }
 
-    fn start(&self, _: &str, reason: TryReason) -> Started<'_> {
+    fn start(&self, run_id: &str, reason: TryReason) -> Started<'_> {
+        let event = run_id.to_owned();
         Started::without_processes(async move {
-            match self.workflow.start(reason).await {
+            match self.workflow.start(&event, reason).await {
                 Ok((end, status)) => end.into_trigger_end(status),
                 // A failure of n8n itself is none of the workflow's.
                 Err(error) => TriggerEnd::new(EndKind::NotStarted, error.to_string()),

@@ -120,7 +120,7 @@ impl Workflow {
     pub async fn run(&self, run_id: &str) -> RunEnd {
         let run = async {
             self.begin(run_id, &Variant::Plain).await?;
-            let (end, _) = self.start(TryReason::First).await?;
+            let (end, _) = self.start(run_id, TryReason::First).await?;
             self.watch()?.settle(self.timeout).await?;
             self.idle().await.map(|_| end)
         };
@@ -172,7 +172,7 @@ impl Workflow {
             (delivered, deliver(second).await?)
         };
         watch.settle(self.timeout).await?;
-        self.start(TryReason::Sweep).await?;
+        self.start(first, TryReason::Sweep).await?;
         watch.settle(self.timeout).await?;
         self.end().await?;
         Ok(<[Delivered; 2]>::from(delivered)
@@ -195,9 +195,9 @@ impl Workflow {
         watch.ok_or_else(|| N8nError::N8n("no run has begun".to_owned()))
     }
 
-    /// Starts an execution in the run, and returns its end and the status that the sender of the event saw.
-    pub(crate) async fn start(&self, reason: TryReason) -> Result<(RunEnd, Option<u16>), N8nError> {
-        let Some(Delivered { status, execution, .. }) = self.deliver(reason).await? else {
+    /// Starts an execution for the event with this number, and returns its end and the status that the sender of the event saw.
+    pub(crate) async fn start(&self, event: &str, reason: TryReason) -> Result<(RunEnd, Option<u16>), N8nError> {
+        let Some(Delivered { status, execution, .. }) = self.deliver(event, reason).await? else {
             let text = "nothing had failed".to_owned();
             return Ok((RunEnd { is_success: true, text }, None));
         };
@@ -219,8 +219,14 @@ impl Workflow {
     }
 
     /// Starts the trigger, all sweepers, or a retry. Returns the last delivery, if there was anything to start.
-    async fn deliver(&self, reason: TryReason) -> Result<Option<Delivered>, N8nError> {
+    async fn deliver(&self, event: &str, reason: TryReason) -> Result<Option<Delivered>, N8nError> {
         let (watch, bundle) = (self.watch()?, &self.analysis.bundle);
+        if event != watch.run_id && reason == TryReason::First {
+            self.deployment.lock().await.add_samples(bundle, event).await?;
+        } else if reason == TryReason::AfterSuccess {
+            // The samples of replaced nodes may have carried the number of another event since.
+            self.n8n.control.begin(event);
+        }
         let triggers = match reason {
             TryReason::ManualRetry => return watch.retry(self.timeout).await,
             TryReason::Sweep => 1..bundle.triggers.len(),
@@ -229,7 +235,7 @@ impl Workflow {
         let (kills, mut last) = (self.n8n.kills(), None);
         // After a kill, the other sweepers wait for the next sweep.
         for trigger in triggers.take_while(|_| self.n8n.kills() == kills) {
-            last = Some(watch.deliver(bundle, trigger, self.timeout).await?);
+            last = Some(watch.deliver_as(event, bundle, trigger, self.timeout).await?);
         }
         Ok(last)
     }

@@ -89,8 +89,9 @@ impl WorkflowAnalysis {
         let (first, repeat) = (&duplicate.first.request, &duplicate.repeat.request);
         let (site, times) = (self.site_of(outcome, call)?, (first.arrived?, repeat.arrived?));
         let is_same_try = run.try_number(first.id) == run.try_number(repeat.id) && result.name.call.is_some();
-        let how = match cause(outcome, result, duplicate) {
-            Cause::InBaseline | Cause::Fallback => return None,
+        let cause = cause(outcome, result, duplicate);
+        let how = match cause {
+            Cause::InBaseline | Cause::Fallback | Cause::LaterWork => return None,
             _ if is_same_try && is_of_tool(outcome, call) => match self.tool_called_again(times.0, times.1) {
                 Some(tool) => Repetition::Tool(tool),
                 None => Repetition::Retry(self.retrying_node(times.0, times.1)?.own_name()?),
@@ -105,7 +106,7 @@ impl WorkflowAnalysis {
             .summary
             .key_header
             .clone()
-            .filter(|_| duplicate.repeat.enforces_key);
+            .filter(|_| duplicate.repeat.enforces_key && cause != Cause::ExpiredKey);
         Some(RepeatedWrite {
             site,
             how,

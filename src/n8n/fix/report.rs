@@ -10,7 +10,7 @@ use crate::drill::findings::findings;
 use crate::drill::outcome::today;
 use crate::drill::report::html::document;
 use crate::drill::report::text::{headline, mark, wrapped};
-use crate::drill::report::{escaped, set, summary};
+use crate::drill::report::{escaped, limits, set};
 use crate::drill::set::DrillSet;
 use crate::drill::verdict::Verdict;
 use crate::drill::wording::{and, distinct};
@@ -154,13 +154,19 @@ impl RepairReport {
         )
     }
 
-    /// Returns the notes, the writes that were not reached, the substituted credentials, and what the last drills have assumed.
+    /// Returns the notes, the writes that were not reached, the substituted credentials, and what the last drills have assumed and left out.
     fn all_notes(&self) -> Vec<String> {
         let assumed = distinct(
             self.last()
                 .drills()
                 .iter()
-                .flat_map(|(_, outcome)| summary::assumptions(outcome)),
+                .flat_map(|(_, outcome)| limits::assumptions(outcome)),
+        );
+        let untried = distinct(
+            self.last()
+                .drills()
+                .iter()
+                .flat_map(|(_, outcome)| limits::omissions(outcome)),
         );
         let unreached = Some(self.unreached()).filter(|writes| !writes.is_empty()).map(|writes| {
             format!(
@@ -180,6 +186,7 @@ impl RepairReport {
             .chain(self.notes.iter().cloned())
             .chain(substitutions.iter().map(|text| format!("{CREDENTIAL_REMARK}: {text}")))
             .chain(assumed.iter().map(|text| format!("Assumed: {text}")))
+            .chain((!untried.is_empty()).then(|| format!("Not tried: {}", untried.join("; "))))
             .collect()
     }
 

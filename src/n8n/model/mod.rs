@@ -2,7 +2,7 @@
 //!
 //! `file` finds the workflows in a file, and `given` and `source` keep them with the user's settings. A workflow is a `graph` of
 //! `node`s. A node type is described by n8n's `catalog` and by a row of `node_table`, from which `operation` tells what a node does.
-//! `expressions` and `sql` read the texts in a node's parameters.
+//! `expressions`, `sql` and `schedule` read a node's parameters.
 
 mod catalog;
 pub(crate) mod change;
@@ -16,6 +16,7 @@ mod json;
 mod node;
 mod node_table;
 mod operation;
+mod schedule;
 pub(crate) mod source;
 mod sql;
 
@@ -37,5 +38,6 @@ pub(crate) use self::json::{fields_of, list, locator, strings_in, text};
 pub(crate) use self::node::Node;
 pub(crate) use self::node_table::{ForkKind, NodeRow, TriggerKind, hosted_vendor};
 pub(crate) use self::operation::asks_model;
+pub(crate) use self::schedule::longest_interval;
 pub(crate) use self::source::{RUN_NUMBER, WorkflowSource, parse_event};
 pub(crate) use self::sql::Query;

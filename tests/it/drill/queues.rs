@@ -132,22 +132,26 @@ async fn two_drills_on_one_server_each_get_their_own_faults() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_job_that_announces_its_retry_is_not_back() {
+async fn a_job_that_retries_after_its_alert_is_seen_within_the_quiet_time() {
     with(
         |b| b,
         async |app: &App| {
             let suite = app.http();
-            for (alert, verdict) in [("failed, will retry", "inconclusive"), ("failed, please look", "safe")] {
+            for (retries, verdict) in [(true, "duplicate"), (false, "safe")] {
                 let shop = workflow(move |event: String| async move {
                     tokio::spawn(async move {
                         tokio::time::sleep(Duration::from_millis(50)).await;
-                        let alert = format!(r#"{{"text": "{alert}", "event": {event}}}"#);
-                        post(suite, "paid", &event).await || post(suite, "alerts", &alert).await
+                        if !post(suite, "paid", &event).await && post(suite, "alerts", &event).await && retries {
+                            tokio::time::sleep(Duration::from_millis(400)).await;
+                            post(suite, "paid", &event).await;
+                        }
                     });
                     200
                 });
                 let found = drill(app, shop.await, &json!({"only": ["no-answer"]})).await;
                 assert_eq!(found["result"]["verdict"], verdict, "{found:#}");
+                let is_assumed = found["result"]["assumed"].to_string().contains("not retried later");
+                assert_eq!(is_assumed, !retries, "{found:#}");
             }
         },
     )

@@ -96,7 +96,7 @@ async fn every_form_agrees_with_the_exit_code() {
         );
         assert!(
             verdict != "safe"
-                || ["Tried: 14 scenarios", "Watched", "Not tried"]
+                || ["Tried: 18 scenarios", "Watched", "Not tried"]
                     .iter()
                     .all(|part| text.contains(part)),
             "{text}"

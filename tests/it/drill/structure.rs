@@ -59,7 +59,7 @@ fn only_the_table_names_scenarios_and_no_file_names_a_provider() {
     let modules = modules();
     let rows = modules["scenario"].split("row(\"").skip(1);
     let scenarios: Vec<_> = rows.map(|row| row.split('"').next().unwrap()).collect();
-    assert!(scenarios.len() > 15, "{scenarios:?}");
+    assert!(scenarios.len() > 25, "{scenarios:?}");
     let providers = [
         "stripe", "orders", "slack", "google", "openai", "resend", "square", "webhook",
     ];

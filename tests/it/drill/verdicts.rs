@@ -116,7 +116,7 @@ async fn an_alert_goes_to_somebody_whom_the_failed_call_did_not_address() {
         "true",
     ]
     .map(|rest| format!("{paid} {rest}"));
-    expect("1:no-answer", &[(&other, "safe"), (&same, "duplicate")]).await;
+    expect("1:no-answer", &[(&other, "safe"), (&same, "inconclusive")]).await;
     expect(
         "1:never-arrived",
         &[(&other, "safe"), (&silent, "lost"), (&format!("{paid} exit 1"), "lost")],
@@ -254,7 +254,7 @@ async fn once_and_skip_leave_scenarios_out_and_say_so() {
 }
 
 #[tokio::test]
-async fn other_words_are_a_retry_or_an_alert_by_their_place_in_the_run() {
+async fn other_words_are_a_retry_or_an_alert_by_their_content_and_their_place_in_the_run() {
     let row = r#"row() { json "$A/google/v4/spreadsheets/s$0/values/A1:append?valueInputOption=RAW" '{"values": [["'$0'", "'"$1"'"]]}'; }"#;
     let keyed = r#"charge -H "Idempotency-Key: $0""#;
     let retried_row = format!("{row}; row paid || row 'paid after an error'");

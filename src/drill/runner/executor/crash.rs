@@ -21,18 +21,8 @@ const RESTART_LIMIT: Duration = Duration::from_secs(60);
 impl Execution<'_> {
     /// Kills the worker, or else the command, while a request is held. Starts the worker again.
     pub(super) async fn kill(&mut self, request: u64) -> Result<(), Interruption> {
-        let Session {
-            options,
-            recorder,
-            worker,
-            ..
-        } = self.session;
-        self.run.killed_after = Some(recorder.lock().last_id());
-        match &options.worker {
-            Some(commands) => commands.kill().await.map_err(worker_failure)?,
-            None if options.traits().is_hosted() => options.target.kill(),
-            None => self.trees.iter().for_each(ProcessTree::kill),
-        }
+        let Session { options, recorder, .. } = self.session;
+        self.kill_process().await?;
         let is_caller_killed = options.kills_worker(self.name) || options.is_self_contained();
         let limit = if is_caller_killed { KILL_LIMIT } else { CAREFUL_QUIET };
         let killed = Instant::now();
@@ -50,7 +40,36 @@ impl Execution<'_> {
             self.faults.note_failure(&mut self.run, request);
         }
         self.faults.release_all("answer").await?;
-        self.faults.disarm().await?;
+        self.start_again().await
+    }
+
+    /// Does the same while the workflow waits to retry a call.
+    pub(super) async fn kill_in_pause(&mut self) -> Result<(), Interruption> {
+        self.run.second_faults.extend(self.run.failed.first());
+        self.kill_process().await?;
+        self.start_again().await
+    }
+
+    async fn kill_process(&mut self) -> Result<(), Interruption> {
+        let options = self.session.options;
+        self.run.killed_after = Some(self.session.recorder.lock().last_id());
+        match &options.worker {
+            Some(commands) => commands.kill().await.map_err(worker_failure)?,
+            None if options.traits().is_hosted() => options.target.kill(),
+            None => self.trees.iter().for_each(ProcessTree::kill),
+        }
+        Ok(())
+    }
+
+    /// Starts again what was killed, unless that is a command, which the next delivery starts.
+    async fn start_again(&mut self) -> Result<(), Interruption> {
+        let Session {
+            options,
+            recorder,
+            worker,
+            ..
+        } = self.session;
+        self.faults.end_first().await?;
         let commands = match &options.worker {
             Some(commands) => commands,
             None if options.traits().is_hosted() => return self.restart().await,
@@ -88,6 +107,7 @@ impl Execution<'_> {
         let (begun, limit) = (Instant::now(), RESTART_LIMIT.min(options.timeout));
         let pace = Pace {
             is_patient: false,
+            may_advance_clock: false,
             ..self.pace
         };
         recorder.lock().set_active(self.index, false);

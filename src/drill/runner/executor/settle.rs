@@ -28,7 +28,8 @@ impl Execution<'_> {
         loop {
             match self.faults.step(&mut self.run, self.running.len()).await? {
                 Some(Demand::Kill(request)) => self.kill(request).await?,
-                Some(Demand::Redeliver) => self.start(TryReason::WhileHeld),
+                Some(Demand::KillInPause) => self.kill_in_pause().await?,
+                Some(Demand::Redeliver) => self.start(TryReason::WhileHeld, false),
                 None => {}
             }
             worker.check().map_err(worker_failure)?;

@@ -8,8 +8,24 @@ use crate::drill::observed::{EndKind, TryReason};
 use crate::drill::verdict::{Doubt, judge};
 
 impl Execution<'_> {
+    /// Lets everything run that takes up unfinished work by itself.
+    pub(super) async fn sweep_and_tick(&mut self) -> Result<(), Interruption> {
+        let options = self.session.options;
+        if options.only_warns(self.name) {
+            return Ok(());
+        }
+        self.sweep().await?;
+        self.land_late_commit().await?;
+        if options.traits().ticks && !options.once {
+            self.settle(false).await?;
+            self.start_later(TryReason::NextTick).await?;
+            self.settle(false).await?;
+        }
+        Ok(())
+    }
+
     /// Runs the sweeper twice, if there is one. A late commit lands as soon as a sweep has looked for it.
-    pub(super) async fn sweep(&mut self) -> Result<(), Interruption> {
+    async fn sweep(&mut self) -> Result<(), Interruption> {
         let options = self.session.options;
         let has_own = options.traits().has_sweepers;
         if options.sweep.is_none() && !has_own {
@@ -24,7 +40,7 @@ impl Execution<'_> {
             }
             let follows_failure = !self.run.failed.is_empty();
             let before = self.session.recorder.lock().last_id();
-            self.start(TryReason::Sweep);
+            self.start_later(TryReason::Sweep).await?;
             self.settle(false).await?;
             let end = self.run.tries.iter().rfind(|one| one.reason == TryReason::Sweep);
             if let Some(end) = end
@@ -34,7 +50,7 @@ impl Execution<'_> {
                 let text = format!("the sweeper did not start: {}", end.text);
                 return Err(Interruption::Error(DrillError::Workflow(text)));
             }
-            self.faults.end_outage(&self.run);
+            self.faults.end_outages(&self.run);
             if follows_failure && self.run.requests.last().is_some_and(|last| last.id > before) {
                 self.land_late_commit().await?;
             }
@@ -42,9 +58,11 @@ impl Execution<'_> {
         Ok(())
     }
 
-    /// Gives a failed job the quiet time to become due. If calls show their run, the sweeps of later runs take it up without this wait.
+    /// Gives a failed job the quiet time to become due. If calls show their run, the sweeps of later runs take it up without this wait,
+    /// unless those come after a reset or at a later time on the clock.
     async fn wait_for_retry_delay(&mut self) {
-        let is_needed = self.pace.is_patient || !self.baseline.is_marked || self.session.resets();
+        let is_last_chance = self.session.resets() || self.session.options.delay_before(TryReason::Sweep).is_some();
+        let is_needed = self.pace.is_patient || !self.baseline.is_marked || is_last_chance;
         if is_needed && judge(self.baseline, self.name, &self.run).doubt == Some(Doubt::JobNotRetried) {
             let due = self.session.recorder.lock().last_event(self.index) + self.pace.quiet;
             self.session.options.stop.run_until_cancelled(sleep_until(due)).await;

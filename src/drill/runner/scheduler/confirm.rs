@@ -34,7 +34,7 @@ impl Scheduler<'_> {
             again.is_confirmed = true;
             let (was, is) = (before.verdict(), again.verdict());
             let is_void = before.run.is_ambiguous || before.run.failure.is_some() || is_expected_late;
-            let differs = was != is && !is_void && outcome.blocked_call().is_none();
+            let differs = was != is && !is_void && !before.name.is_extended() && outcome.blocked_call().is_none();
             let is_misplaced = was == Verdict::Duplicate && !outcome.baseline.is_marked && !self.pace.is_patient;
             if differs && (before.run.was_parallel || is_misplaced) {
                 // Runs share state, or a late call counted for the wrong one. Either can also hide a duplicate.
@@ -67,7 +67,8 @@ impl Scheduler<'_> {
                 doubt,
                 Some(Doubt::NotFired | Doubt::Disturbed(_) | Doubt::RunFailed(RunFailure::Timeout(_)))
             );
-            is_passing && (result.verdict() != Verdict::Duplicate || result.run.is_ambiguous)
+            let may_differ_alone = !result.name.is_extended() || result.run.was_parallel;
+            is_passing && may_differ_alone && (result.verdict() != Verdict::Duplicate || result.run.is_ambiguous)
         };
         let is_certain = |result: &ScenarioResult| {
             let marked = result.run.marked();
@@ -82,6 +83,7 @@ impl Scheduler<'_> {
                 _ => result.judgement.doubt.as_ref().and_then(Doubt::call).is_some(),
             };
             result.is_confirmed
+                || (result.name.is_extended() && result.verdict() == Verdict::Inconclusive)
                 || result.name == ScenarioName::BASELINE
                 || (is_seen && is_attributed && !result.run.was_parallel)
         };

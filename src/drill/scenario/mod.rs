@@ -1,0 +1,219 @@
+//! The scenarios. Each is a named history: a short list of steps that the executor plays. To add one, add a row in `table`.
+
+mod name;
+mod table;
+
+use std::time::Duration;
+
+pub(crate) use self::name::ScenarioName;
+pub(crate) use self::table::{BASELINE, SCENARIOS};
+
+/// A history with its name.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Scenario {
+    /// The name that users write.
+    pub(crate) name: &'static str,
+    /// What happens, to follow "When": `{call}` stands for the call or the read, and `{event}` for what people call one event.
+    pub(crate) story: &'static str,
+    /// The column of the report's table that shows it.
+    pub(crate) column: &'static str,
+    pub(crate) subject: Subject,
+    pub(crate) steps: &'static [Step],
+    /// Whether it runs after the basic scenarios, and changes the exit code only by a duplicate.
+    pub(crate) is_extended: bool,
+    /// The basic scenario whose `--skip` leaves this one out too.
+    variant_of: Option<&'static str>,
+    /// The moment of its fault, as its steps have it.
+    pub(crate) point: Point,
+    /// The kind of that fault.
+    pub(crate) fault: Injection,
+    /// How its event first comes again.
+    pub(crate) redelivery: Redelivery,
+}
+
+/// One step of a history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Step {
+    /// From now on, a fault waits for its request.
+    Fault(Point, Injection),
+    Deliver(Delivery),
+    /// Other events are handled.
+    OtherEvents,
+    Redeliver(Redelivery),
+    /// The sweeper runs, a late commit lands, and the schedule fires again. Every history ends with this.
+    Sweep,
+    /// The clock advances by [`LATER_WORK`], so that providers do their own work. All runs share this step.
+    DaysPass,
+}
+
+/// The time in which a provider collects an open invoice, or retries a declined one.
+pub(crate) const LATER_WORK: Duration = Duration::from_hours(4 * 24);
+
+/// How an event first arrives.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Delivery {
+    Once,
+    Twice,
+    /// At the same moment as a different event.
+    WithOther,
+    /// Once, and then again and again while its call is held.
+    WhileHeld,
+}
+
+/// What a scenario is run for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Subject {
+    /// The event, so it takes no number.
+    Event,
+    /// Each call of this kind.
+    Call(Applies),
+    /// Each read.
+    Read,
+    /// Each other scenario in which the workflow does something to recover. It adds a second fault to that scenario.
+    Recovery,
+}
+
+/// The moment at which a fault meets its request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Point {
+    BeforeCommit,
+    AfterCommit,
+    /// Before the commit of the call that follows it.
+    NextCall,
+    /// At no single call.
+    Event,
+    /// On the way to recovery: after the first fault, or in a repeated delivery.
+    Recovery,
+}
+
+/// What is done to the request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Injection {
+    None,
+    /// The connection closes.
+    Drop,
+    /// The connection closes on each try, until the client gives up or uses another key.
+    DropEveryTry,
+    /// The connection closes, and searches do not find what the call created.
+    DropAndLag,
+    /// A gateway responds with this status, or with the protocol's usual error.
+    Error(Option<u16>),
+    /// The provider rejects the call with this status, or with its usual error.
+    Refuse(Option<u16>),
+    /// The provider declines the payment.
+    Decline,
+    /// The provider rejects one recipient. A mail server does so with this reply code.
+    RejectRecipient(u16),
+    /// A read gets a 503, also on each retry.
+    FailRead,
+    /// The call waits until its client gives up, or up to the hold limit.
+    Hold,
+    /// As `Hold`, and it commits once the client's retries have ended.
+    CommitLate,
+    /// The worker, or else the drilled command, is killed.
+    Kill,
+    /// Each call waits until the other delivery has come as far.
+    Align,
+}
+
+/// When the event comes again. It always does so once after an error, as from a webhook sender or a queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Redelivery {
+    AfterError,
+    /// Also after a success, with this pause.
+    Always(Duration),
+    /// As it did before, if a fault has met the latest delivery.
+    AfterFault,
+    Concurrent,
+    /// Again and again while the call is held.
+    WhileHeld,
+    /// Never, but a person presses Retry on the failed execution in n8n.
+    ManualRetry,
+}
+
+/// The calls for which a scenario can show something new.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Applies {
+    Always,
+    Http,
+    Sql,
+    NotSql,
+    /// Calls that a client can repeat without a second effect. Any other is a duplicate at its first retry.
+    Repeatable,
+    /// Calls to a provider whose search lags.
+    LaggingSearch,
+    /// Calls for which the `killed-after` of the call before is not run. That is the same moment.
+    NoCallBefore,
+    /// Payments whose decline the provider describes.
+    Payment,
+    Email,
+    /// Emails that a mail server gets for several recipients.
+    SeveralRecipients,
+}
+
+impl Scenario {
+    /// Returns whether it can take as long as the hold limit.
+    pub(crate) fn waits(&self) -> bool {
+        matches!(self.fault, Injection::Hold | Injection::CommitLate)
+    }
+
+    pub(crate) fn has(&self, step: Step) -> bool {
+        self.steps.contains(&step)
+    }
+
+    pub(crate) fn has_two_events(&self) -> bool {
+        self.has(Step::Deliver(Delivery::WithOther))
+    }
+
+    /// Returns whether its fault tells the client for certain that the call did not take effect, and would not on a plain retry.
+    pub(crate) fn is_refusal(&self) -> bool {
+        matches!(self.fault, Injection::Decline | Injection::RejectRecipient(_))
+    }
+
+    /// Returns whether its call has taken effect when the fault comes.
+    pub(crate) fn commits(&self) -> bool {
+        matches!(self.point, Point::AfterCommit | Point::NextCall)
+    }
+
+    /// Returns whether a second fault can follow in this scenario, and make something happen twice there.
+    pub(crate) fn can_precede(&self, second: &Self) -> bool {
+        use Injection::{CommitLate, DropAndLag, DropEveryTry};
+        let is_simple = matches!(self.redelivery, Redelivery::AfterError | Redelivery::Always(_))
+            && !matches!(self.fault, DropEveryTry | DropAndLag | CommitLate)
+            && !(self.subject == Subject::Recovery || self.has(Step::OtherEvents) || self.has(Step::DaysPass));
+        let fits = match second.fault {
+            Injection::FailRead => self.commits() || self.fault == Injection::None,
+            Injection::Kill => !self.is_extended && !matches!(self.fault, Injection::Kill | Injection::None),
+            _ => self.fault != Injection::None,
+        };
+        second.subject == Subject::Recovery && is_simple && fits
+    }
+
+    /// Returns its place in [`SCENARIOS`]. The baseline comes before all.
+    pub(crate) fn rank(&self) -> Option<usize> {
+        SCENARIOS.iter().position(|known| known == self)
+    }
+}
+
+/// Iterates over the scenarios for one kind of subject.
+pub(crate) fn scenarios_for(subject: Subject) -> impl Iterator<Item = &'static Scenario> {
+    let kind = std::mem::discriminant(&subject);
+    SCENARIOS
+        .iter()
+        .filter(move |scenario| std::mem::discriminant(&scenario.subject) == kind)
+}
+
+/// Lists the scenarios for `--help`, each with its story.
+pub(crate) fn scenario_list() -> String {
+    let mut list = "Scenarios:".to_owned();
+    for scenario in SCENARIOS {
+        let request = if scenario.subject == Subject::Read {
+            "a read"
+        } else {
+            "a call"
+        };
+        let story = scenario.story.replace("{call}", request).replace("{event}", "event");
+        list += &format!("\n  {:<18} {story}", scenario.name);
+    }
+    list
+}
