@@ -15,6 +15,7 @@ import sys
 import tempfile
 from xml.etree import ElementTree
 
+import extended
 import files
 import lab
 import runner
@@ -101,6 +102,41 @@ class Verdicts(files.Drills):
         failing = [suite.get("failures") != "0" for suite in suites]
         expect("the suites that fail", failing, [verdict == "duplicate" for verdict in verdicts])
         expect("rows of the summary", summary.read_text().count("\n| ✗ |"), verdicts.count("duplicate"))
+
+    def drill_all(self, name, workflows, *flags):
+        """Gives the drill of each workflow, by its name."""
+        folder = self.folder / name
+        folder.mkdir()
+        for file, workflow in workflows.items():
+            (folder / f"{file}.json").write_text(json.dumps(workflow))
+        _, report, _ = self.run(folder, *flags)
+        return {pathlib.Path(drill["file"]).stem: drill for drill in report["workflows"]}
+
+    def intervals(self):
+        """a key outlasts the interval of an hourly schedule, and not that of a weekly one"""
+        drills = self.drill_all("intervals", {unit: extended.billing(unit) for unit in ("hours", "weeks")}, "--only=1:no-answer")
+        expect(
+            "the verdicts", {unit: drill["verdict"] for unit, drill in drills.items()}, {"hours": "safe", "weeks": "duplicate"}
+        )
+        expect_in("the finding", "key has expired", drills["weeks"]["findings"][0]["why"])
+
+    def histories(self):
+        """other events and a failed look-up find two flawed guards, and pass their safe twins"""
+        workflows = {
+            "last": extended.remembers(1),
+            "all": extended.remembers(100),
+            "open": extended.looks_up("continueRegularOutput"),
+            "closed": extended.looks_up("stopWorkflow"),
+        }
+        scenarios = ["two-events", "redelivered-last", "redelivered-later+lookup-fails"]
+        drills = self.drill_all("histories", workflows, *(f"--only={scenario}" for scenario in scenarios))
+        failed = {name: [cell["fault"] for cell in drill["cells"] if cell["failed"]] for name, drill in drills.items()}
+        expect("what fails", failed, {"last": ["redelivered-last"], "all": [], "open": scenarios[2:], "closed": []})
+        expect(
+            "what was tried",
+            [cell["fault"] for cell in drills["closed"]["cells"] if cell["tried"]],
+            [scenarios[2], *scenarios[:2]],
+        )
 
     def crash(self):
         """a mark behind the email is safe while n8n lives, and not when it is killed"""
@@ -226,7 +262,7 @@ def main():
     with lab.Lab(binary, None, None) as here, tempfile.TemporaryDirectory(prefix="ackdrop-verdicts.") as folder:
         verdicts = Verdicts(here, installed, folder)
         sweepers = ("killed_sweeper", "sweeper", "resending_sweeper")
-        more = ("crash", "prerequisites", "script_request", "credentials", *sweepers, "interrupted")
+        more = ("intervals", "histories", "crash", "prerequisites", "script_request", "credentials", *sweepers, "interrupted")
         for name in names or ("known", *(more if IS_FULL else ())):
             case = getattr(verdicts, name)
             runner.check(f"workflow files, {name}: {case.__doc__}", case)

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import runner
 from generate import Worker, sample
+from job import parse
 from model import DUPLICATE, INCONCLUSIVE, LOST, SAFE, truth
 from runner import IS_FULL
 
@@ -36,7 +37,8 @@ def program_case(path):
 def worker_case(worker):
     command = [sys.executable, "-S", str(HERE / "worker.py"), worker.spec, "{run}"]
     why = f"under {', '.join(worker.faults)}" if worker.faults else "under every fault"
-    return Case(worker.spec, worker.verdict, why, ["--hold-limit", HOLD_LIMIT, "--", *command], True)
+    later = ["--redeliver-after", "7d"] if parse(worker.spec).later == "week" else []
+    return Case(worker.spec, worker.verdict, why, ["--hold-limit", HOLD_LIMIT, *later, "--", *command], True)
 
 
 def named_case(name):
@@ -84,7 +86,7 @@ def main():
     parser = argparse.ArgumentParser(prog="tests/verdicts/run", description=__doc__)
     parser.add_argument("cases", nargs="*", metavar="CASE", help="only these: a program's file name or a worker's spec")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--workers", type=int, default=500 if IS_FULL else 2)
+    parser.add_argument("--workers", type=int, default=300 if IS_FULL else 4)
     parser.add_argument("--no-programs", action="store_true")
     parser.add_argument("--jobs", type=int, default=min(8, 3 * (os.cpu_count() or 1)), help="drills at once")
     options = parser.parse_args()

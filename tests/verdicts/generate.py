@@ -3,7 +3,7 @@
 import random
 from collections import Counter, namedtuple
 
-from job import GUARDS, JOB_DEFAULTS, STEP_DEFAULTS, parse
+from job import GUARDS, JOB_DEFAULTS, SHARED_GUARDS, STEP_DEFAULTS, parse
 from model import DUPLICATE, ENFORCE_KEYS, IDEMPOTENT, INCONCLUSIVE, LOST, READS, SAFE, truth
 
 Worker = namedtuple("Worker", "spec verdict faults")
@@ -14,6 +14,32 @@ KEYS = {"none": 5, "try": 1, "call": 3, "run": 2, "stable": 7, "hashed": 1, "sto
 RETRIES = {"none": 6, "any": 6, "timeout": 2, "closed": 1, "temporary": 1, "429": 3, "500": 1, "502": 1, "503": 1, "504": 1}
 FALLBACKS = {"smtp": "resend", "resend": "smtp", "stripe": "square", "square": "stripe"}
 LOOKUPS = {"stripe": ["list", "search"], "square": ["list"], "resend": ["list"], "slack": ["list"]}
+
+# Flaws that the basic scenarios can miss, each with its safe twin. A name in braces stands for one of the steps below.
+TWINS = [
+    ("guard=outbox/{any}/{bare}", "guard=claimed-outbox/{any}/{bare}"),
+    ("guard=skip-if-busy/{any}", "guard=fail-if-busy/{any}"),
+    ("guard=last-order/{bare}/{any}", "guard=claim-error/{bare}/{any}"),
+    ("guard=lock,timeout=long/stripe,find=page/{keyed}", "guard=lock,timeout=long/stripe,find=filter/{keyed}"),
+    ("guard=unsure/{keyed}/{found},retry=closed,blind=write", "guard=unsure/{keyed}/{found},retry=closed"),
+    ("guard=restart-if-refused/{bare}/{refusable}", "guard=resume-if-refused/{bare}/{refusable}"),
+    ("guard=lock/{payment},key=attempt/{payment},key=attempt", "guard=lock/{payment},key=own-attempt/{payment},key=own-attempt"),
+    ("guard=claim-error/{any}/smtp,to=all", "guard=claim-error/{any}/smtp,to=rest"),
+    ("guard=claim-error/{bare},error=credit", "guard=claim-error/{bare},error=keyed-credit"),
+    ("guard=lock/{enforcing},key=dropped,retry=any,pause=long", "guard=lock/{enforcing},key=stored,retry=any,pause=long"),
+    ("guard=checkpoints,later=week/{keyed}", "guard=claim-error,later=week/{keyed}"),
+    ("guard=claim-error/{payment},key=stable,error=bill", "guard=claim-error/{payment},key=stable,error=draft"),
+]
+STEPS = {
+    "payment": ["stripe", "square"],
+    "enforcing": list(ENFORCE_KEYS),
+    "keyed": [f"{provider},key={key}" for provider in ENFORCE_KEYS for key in ("stable", "hashed", "stable,retry=any")],
+    "bare": ["stripe", "smtp", "resend", "slack", "hook", "post"],
+    "found": ["stripe,find=list", "stripe,find=filter", "resend,find=list", "slack,find=list"],
+    "refusable": ["stripe", "square,key=try", "smtp", "resend"],
+}
+STEPS["any"] = STEPS["keyed"] + STEPS["bare"]
+TWIN_SHARE = 0.4
 
 
 def pick(dice, weights):
@@ -50,17 +76,31 @@ def compose(dice):
     if READS.issuperset(providers):
         providers[-1] = dice.choice(list(ENFORCE_KEYS))
     steps = [compose_step(dice, provider, job["content"] == "numbered") for provider in providers]
-    guard = dice.choice(GUARDS)
+    guard = dice.choice([guard for guard in GUARDS if guard not in SHARED_GUARDS])
     if "alert" in guard + "".join(steps):
         job["alert"] = dice.choice(["smtp", "resend", "slack"])
     return "/".join([",".join([f"guard={guard}", *pairs(job, JOB_DEFAULTS)]), *steps])
 
 
+def twins(dice, size):
+    """Returns pairs of a flawed worker and its safe twin, of each kind in turn."""
+    workers, kinds = {}, dice.sample(TWINS, len(TWINS))
+    for draw in range(size * 10):
+        steps = {name: dice.choice(choices) for name, choices in STEPS.items()}
+        specs = [spec.format(**steps) for spec in kinds[draw % len(kinds)]]
+        flawed, twin = (Worker(spec, *truth(spec)) for spec in specs)
+        if len(workers) + 2 <= size and flawed.verdict in (DUPLICATE, LOST) and twin.verdict == SAFE:
+            workers |= {flawed.spec: flawed, twin.spec: twin}
+    return workers
+
+
 def sample(seed, size):
     """Most random workers fail under nearly every fault. Limits on each kind leave room for those that few faults expose."""
-    dice, workers, kinds = random.Random(seed), {}, Counter()
-    wanted = {INCONCLUSIVE: max(1, size // 100), LOST: size // 5, SAFE: size * 2 // 5}
-    wanted[DUPLICATE] = size - sum(wanted.values())
+    dice, kinds = random.Random(seed), Counter()
+    workers = twins(dice, round(size * TWIN_SHARE))
+    rest = size - len(workers)
+    wanted = {INCONCLUSIVE: max(1, rest // 100), LOST: rest // 5, SAFE: rest * 2 // 5}
+    wanted[DUPLICATE] = rest - sum(wanted.values())
     draws = 0
     while len(workers) < size:
         spec, draws = compose(dice), draws + 1

@@ -6,10 +6,12 @@ import fcntl
 import os
 import time
 
-from job import CLOSED, LOCK, OK, TIMEOUT, Job, parse
+from job import CLOSED, CREDIT, LOCK, OK, PARTLY, TIMEOUT, TRIES, TURN, Job, Pause, parse
 
 # Seconds. The short one is below the hold limit that `drive.py` sets, and the long one above it.
 TIMEOUTS = {"short": 2, "long": 30}
+PAUSES = {"short": 0.02, "long": 0.8}
+RECIPIENTS = ["buyer@example.com", "owner@example.com"]
 SUBJECTS = ["Please check order", "Receipt", "Your tickets", "Shipping notice"]
 UNKNOWN_HOST = "api.shop.example"
 
@@ -31,20 +33,21 @@ def split_url(url):
 
 class World:
     def __init__(self, options, order):
-        self.order, self.timeout = order, TIMEOUTS[options.timeout]
-        self.label = order if options.content == "numbered" else "new"
+        self.options, self.order, self.timeout = options, order, TIMEOUTS[options.timeout]
+        self.folder = os.environ["CASE_DIR"]
+
+    @property
+    def label(self):
+        return self.order if self.options.content == "numbered" else "new"
 
     def path(self, name):
-        return f"{os.environ['CASE_DIR']}/{self.order}.{name}"
+        return f"{self.folder}/{self.order}.{name}"
 
     def fresh(self):
         return os.urandom(12).hex()
 
     def digest(self, name):
         return "".join(f"{binascii.crc32(f'{salt}{self.order}{name}'.encode()):08x}" for salt in "abc")
-
-    def pause(self):
-        time.sleep(0.02)
 
     def has(self, name):
         return os.path.lexists(self.path(name))
@@ -63,12 +66,36 @@ class World:
     def release(self, name):
         os.unlink(self.path(name))
 
-    def lock(self, flags=0):
-        fcntl.flock(os.open(self.path("lock"), os.O_CREAT | os.O_RDWR), fcntl.LOCK_EX | flags)
+    def last_order(self):
+        path = f"{self.folder}/last"
+        return os.readlink(path) if os.path.lexists(path) else None
 
-    def try_lock(self):
+    def set_last_order(self):
+        self.claim("last", self.order)
+        os.replace(self.path("last"), f"{self.folder}/last")
+
+    def enqueue(self, numbers):
+        for number in numbers:
+            self.claim(f"{number}.row")
+
+    def queue(self):
+        rows = (name.split(".") for name in os.listdir(self.folder) if name.endswith(".row"))
+        return sorted((order, int(number)) for order, number, _ in rows)
+
+    def dequeue(self, number):
         try:
-            self.lock(fcntl.LOCK_NB)
+            self.release(f"{number}.row")
+        except FileNotFoundError:
+            return False
+        return True
+
+    def lock(self, flags=0, is_shared=False):
+        path = f"{self.folder}/lock" if is_shared else self.path("lock")
+        fcntl.flock(os.open(path, os.O_CREAT | os.O_RDWR), fcntl.LOCK_EX | flags)
+
+    def try_lock(self, is_shared=False):
+        try:
+            self.lock(fcntl.LOCK_NB, is_shared)
         except BlockingIOError:
             return False
         return True
@@ -105,8 +132,9 @@ class World:
             raise ConnectionResetError
         return int(response[9:12]), response.decode()
 
-    def smtp(self, to, subject, key):
-        """Returns the last reply's code."""
+    def smtp(self, recipients, subject, key):
+        """Returns the last reply's code, or `PARTLY` if the email went to all recipients but the last."""
+        to, is_partial = ", ".join(recipients), False
         lines = [None, "HELO localhost"]
         if "SMTP_USER" in os.environ:
             login = "\0".join(["", os.environ["SMTP_USER"], os.environ["SMTP_PASSWORD"]])
@@ -115,7 +143,7 @@ class World:
         email = f"From: shop@example.com\r\nTo: {to}\r\nSubject: {subject}\r\n{message_id}\r\nThank you.\r\n."
         connection = self.connect(f"{os.environ['SMTP_HOST']}:{os.environ['SMTP_PORT']}")
         try:
-            for line in [*lines, "MAIL FROM:<shop@example.com>", f"RCPT TO:<{to}>", "DATA", email]:
+            for line in [*lines, "MAIL FROM:<shop@example.com>", *(f"RCPT TO:<{one}>" for one in recipients), "DATA", email]:
                 if line:
                     connection.sendall(f"{line}\r\n".encode())
                 reply = b""
@@ -125,10 +153,12 @@ class World:
                         raise ConnectionResetError
                     reply += chunk
                 if int(reply[:3]) >= 400:
-                    break
+                    if len(recipients) == 1 or line != f"RCPT TO:<{recipients[-1]}>":
+                        return int(reply[:3])
+                    is_partial = True
         finally:
             connection.close()
-        return int(reply[:3])
+        return PARTLY if is_partial else int(reply[:3])
 
     def title(self, step):
         return f"{SUBJECTS[step]} {self.label}"
@@ -139,14 +169,18 @@ class World:
     def send(self, write):
         """Returns the status."""
         step, key = write.step, write.key
+        headers = [f"{'webhook-id' if write.provider == 'hook' else 'Idempotency-Key'}: {key}"] if key else []
+        if step == CREDIT:
+            return self.http("POST", "/v1/coupons", f"duration=once&amount_off=100&currency=usd&name={self.label}", headers)[0]
         text, reference, amount = self.title(step) + write.remark, self.reference(step), 599 + 500 * step
         to = "buyer@example.com" if step else "support@example.com"
         if write.provider == "smtp":
-            return self.smtp(to, text, key)
-        headers = [f"{'webhook-id' if write.provider == 'hook' else 'Idempotency-Key'}: {key}"] if key else []
+            has_two = step and self.options.steps[step - 1].to != "one"
+            return self.smtp([RECIPIENTS[seat] for seat in write.seats] if has_two else [to], text, key)
         shop, record = f"http://{UNKNOWN_HOST}", {"order": self.label, "note": text}
         if write.provider == "stripe":
             form = f"amount={amount}&currency=usd&source=tok_visa&metadata[order]={reference}&description={text}"
+            form += f"&transfer_group={reference}"
             return self.http("POST", "/v1/charges", form.replace(" ", "+"), headers)[0]
         if write.provider == "square":
             money = {"amount": amount, "currency": "USD"}
@@ -176,18 +210,39 @@ class World:
             return TIMEOUT
         except ConnectionError:
             return CLOSED
-        return OK if status < 300 else status
+        return OK if status != PARTLY and status < 300 else status
+
+    def invoice(self, is_collected):
+        """Leaves an invoice for a new customer. Each of its calls has a key, and is retried."""
+
+        def create(kind, form):
+            for tries_left in reversed(range(TRIES)):
+                try:
+                    response = self.http("POST", f"/v1/{kind}", form, [f"Idempotency-Key: order-{self.order}-{kind}"])[1]
+                    return response.split('"id": "')[1].split('"')[0]
+                except ConnectionError:
+                    if not tries_left:
+                        raise
+
+        customer = "customer=" + create("customers", f"source=tok_visa&description={self.label}")
+        create("invoiceitems", f"{customer}&amount=1099&currency=usd")
+        create("invoices", f"{customer}&pending_invoice_items_behavior=include&auto_advance={str(is_collected).lower()}")
 
     def find(self, step):
+        """Returns None if the look-up fails."""
         reference, title = self.reference(step.number), self.title(step.number)
         target, sign = {
             ("stripe", "list"): ("/v1/charges?limit=100", reference),
+            ("stripe", "page"): ("/v1/charges?limit=5", reference),
+            ("stripe", "filter"): (f"/v1/charges?transfer_group={reference}", reference),
             ("stripe", "search"): (f"/v1/charges/search?query=metadata%5B%22order%22%5D:%22{reference}%22", reference),
             ("square", "list"): ("/square/v2/payments", reference),
             ("resend", "list"): ("/resend/emails?limit=1000", title),
             ("slack", "list"): ("/slack/api/conversations.history?channel=CSALES&limit=1000", title),
         }[step.provider, step.find]
         status, response = self.http("GET", target)
+        if status == 503:
+            return None
         assert status == 200, response
         return f'"{sign}"' in response or f'"{sign} ' in response
 
@@ -201,4 +256,9 @@ def main(spec, order):
             request = job.send(outcome)
         except StopIteration as end:
             return end.value
-        outcome = world.lock() if request == LOCK else world.outcome(request)
+        if request == LOCK:
+            world.lock()
+        elif isinstance(request, Pause):
+            time.sleep(PAUSES[request.length])
+        elif request != TURN:
+            outcome = world.outcome(request)
