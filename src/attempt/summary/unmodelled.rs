@@ -43,7 +43,8 @@ pub(super) fn action(request: &RecordedRequest, is_unknown_host: bool) -> Option
         "PUT" => Some(Action::Changed),
         "DELETE" => Some(Action::Deleted),
         "POST" if is_read(request, &name) => None,
-        _ if !is_unknown_host => Some(Action::Unknown),
+        // An upsert adds nothing the second time if it finds the first, and only its service knows what it matches by.
+        _ if !is_unknown_host || name.iter().any(|word| word == "upsert") => Some(Action::Unknown),
         _ => Some(Action::Created),
     }
 }
@@ -142,6 +143,13 @@ mod tests {
             ("POST /orders/_update_by_query", "", created),
             ("POST /page-view-count", "", created),
             ("POST /research", "", created),
+            ("POST /contacts/upsert", "", Some(Action::Unknown)),
+            (
+                "POST /graphql",
+                "mutation { upsertContact { id } }",
+                Some(Action::Unknown),
+            ),
+            ("POST /upsert/emails", "", created),
             ("POST /graphql", "mutation { createOrder { id } }", created),
         ] {
             let (method, path) = line.split_once(' ').unwrap();
