@@ -69,6 +69,8 @@ pub(super) struct Route {
     pub(super) refusal: Option<Answer>,
     /// The response to a payment that is declined.
     pub(super) decline: Option<Answer>,
+    /// The field and the value that tell that response from a success, if its status does not.
+    pub(super) decline_field: Option<[String; 2]>,
     pub(super) not_found: Option<Answer>,
 
     pub(super) collection: Option<Spanned<String>>,

@@ -47,7 +47,7 @@ const FIRED_RULE: Type = object!("FiredRule" { rule: Text, mode: Text, how: Opti
 const SUMMARY: Type = object!("Summary" {
     service: Text, transport: Word(|| vec!["http", "smtp", "sql", "tcp"]), endpoint: Text, fields: Map(&Text), key: OrNull(&Text),
     key_place: OrNull(&Text), key_header: OrNull(&Text), key_mismatch: Flag, advice: OrNull(&Text), modelled: Flag, search_lags: Flag,
-    key_life: OrNull(&Count), can_decline: Flag, has_later_work: Flag, cancels: TEXTS,
+    key_life: OrNull(&Count), can_decline: Flag, decline_field: Optional(&TEXTS), has_later_work: Flag, cancels: TEXTS,
     model: Optional(&object! {
         tools: TEXTS, follows: OrNull(&Text), calls: OrNull(&Text), is_retry: Flag, may_retry: Flag, shows_run: Flag,
     }),

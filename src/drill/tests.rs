@@ -17,7 +17,7 @@ use crate::ledger::summary::{Category, Change, Fields, Summary};
 use crate::ledger::{Fate, Outcome};
 
 /// Begins a run. Runs follow each other by their number.
-fn run(number: u64) -> Run {
+pub(crate) fn run(number: u64) -> Run {
     static START: LazyLock<Instant> = LazyLock::new(Instant::now);
     let at = |seconds| Some(*START + Duration::from_secs(seconds));
     let run = Run {
@@ -36,7 +36,7 @@ impl Run {
         self.requests.last().map_or(self.ended_after, |request| request.id)
     }
 
-    fn starts(mut self, reason: TryReason) -> Self {
+    pub(crate) fn starts(mut self, reason: TryReason) -> Self {
         self.tries.push(Try {
             reason,
             after: self.last_id(),
@@ -52,7 +52,7 @@ impl Run {
         self
     }
 
-    fn mails(mut self, to: &str, subject: &str) -> Self {
+    pub(crate) fn mails(mut self, to: &str, subject: &str) -> Self {
         let subject = subject.replace("{run}", &self.id);
         let fields: Fields = [
             ("to".to_owned(), to.to_owned()),
@@ -86,7 +86,7 @@ impl Run {
         self
     }
 
-    fn sends_receipt(self) -> Self {
+    pub(crate) fn sends_receipt(self) -> Self {
         self.mails("buyer@example.com", "Receipt {run}")
     }
 
@@ -95,7 +95,7 @@ impl Run {
         self.mails("buyer@example.com", "Thanks")
     }
 
-    fn loses_response(mut self) -> Self {
+    pub(crate) fn loses_response(mut self) -> Self {
         self.failed_after = self.last_id();
         self.failed.push(self.failed_after);
         self.touched.push(self.failed_after);
@@ -103,7 +103,7 @@ impl Run {
     }
 
     /// Lets the latest request end without an effect.
-    fn without_effect(mut self, outcome: Outcome) -> Self {
+    pub(crate) fn without_effect(mut self, outcome: Outcome) -> Self {
         let request = Arc::make_mut(self.requests.last_mut().unwrap());
         request.outcome = Some(outcome);
         request.summary.changes.clear();
@@ -122,12 +122,12 @@ impl Run {
     }
 }
 
-fn baseline(job: fn(Run) -> Run) -> Baseline {
+pub(crate) fn baseline(job: fn(Run) -> Run) -> Baseline {
     Baseline::new(job(run(1)), &job(run(2)), &[])
 }
 
 /// Returns the outcome of these runs. A later run of a scenario replaces an earlier one, and `baseline` names a closing run.
-fn outcome(baseline: Baseline, runs: Vec<(&str, Run)>) -> DrillOutcome {
+pub(crate) fn outcome(baseline: Baseline, runs: Vec<(&str, Run)>) -> DrillOutcome {
     let mut names = call_names(&baseline);
     tell_apart(&baseline, &mut names);
     let mut outcome = DrillOutcome {
@@ -446,4 +446,14 @@ fn an_event_has_not_come_again_after_a_success_if_its_first_delivery_did_nothing
         "inconclusive",
         &["never fired"],
     );
+}
+
+#[test]
+fn a_drill_whose_only_scenario_found_no_place_does_not_pass() {
+    let runs = vec![("1:no-answer+lookup-fails", run(3).sends_receipt().loses_response())];
+    let mut outcome = outcome(baseline(Run::sends_receipt), runs);
+    outcome.has_named_scenarios = true;
+    outcome.doubt = outcome.conclude(true);
+    outcome.judge_again(|_| {});
+    expect(&outcome, "inconclusive", &["No scenario was tried"]);
 }

@@ -35,6 +35,11 @@ fn workflow_set(files: &[PathBuf], catalog: &Catalog) -> WorkflowSet {
     WorkflowSet::new(given, catalog, super::USUAL_VERSION)
 }
 
+pub(crate) fn workflows_of(file: &Value) -> WorkflowSet {
+    let given = GivenWorkflow::read("test.json", "test.json", &file.to_string()).unwrap_or_default();
+    WorkflowSet::new(given, &CATALOG, super::USUAL_VERSION)
+}
+
 /// Stands for a text that is too long for a snapshot.
 fn digest(text: &str) -> String {
     format!("{:032x}", twox_hash::XxHash3_128::oneshot(text.as_bytes()))[..12].to_owned()

@@ -120,6 +120,20 @@ class Drills:
         """needs the owner's database, and says for which node"""
         self.refused(LAB_1.with_name('4-mail.json'), '"Claim" needs a server of the kind postgres', '-d', ORDER)
 
+    def settings(self):
+        """takes $env from a flag, names no sample as a recipient, and says first that a node reads one that does not exist"""
+        def post(name, url):
+            return node(name, 'httpRequest', 4.2, {'method': 'POST', 'url': url, 'options': {}})
+        missing = {'assignments': {'assignments': [{'id': '1', 'name': 'to', 'type': 'string', 'value': "={{ $('Gone').item.json.to }}"}]}}
+        steps = post('Own', '={{ $env.SHOP_URL }}/orders'), post('Computed', "={{ $('Start').item.json.body.url }}")
+        file = self.folder / 'settings.json'
+        file.write_text(json.dumps(chain(node('Prepare', 'set', 3.4, missing), *steps)))
+        _, report, _ = self.run(file, '--env', 'SHOP_URL=https://shop.example', '--only', '2:no-answer')
+        broken = 'The workflow is broken: "Prepare" reads the node "Gone", which does not exist.'
+        expect('the sentence', report['sentence'], f'{broken} One event can be sent to shop.example twice and sent to a computed URL twice.')
+        expect('the sample in a finding', [one['title'] for one in report['findings'] if 'files.example' in one['title'] + one['why']], [])
+        self.refused(file, 'that variable sets up n8n', '--env', 'https_proxy=')
+
     def template(self):
         """reads a template in UTF-16, gives the webhook its header and its number, and prints odd names as text"""
         name = 'Mail\x1b[31m\n'
@@ -211,7 +225,7 @@ class Drills:
 def main():
     with tempfile.TemporaryDirectory(prefix='ackdrop-files.') as folder:
         drills = Drills(*sys.argv[1:3], folder)
-        more = ('endless', 'lab_1', 'sheet', 'agent', 'guarded', 'database', 'blocked', 'killed') if IS_FULL else ()
+        more = ('endless', 'lab_1', 'sheet', 'agent', 'guarded', 'database', 'settings', 'blocked', 'killed') if IS_FULL else ()
         for chosen in sys.argv[3:] or ('template', 'broken', *more):
             case = getattr(drills, chosen)
             check(f'a workflow file {chosen}: {case.__doc__}', case)

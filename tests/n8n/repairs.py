@@ -2,7 +2,7 @@
 
     repairs.py ACKDROP INSTALLED_N8N [CASE…]
 
-Without SUITE_FULL, only `order` runs, and with fewer scenarios. `repaired.py` checks repaired files without a drill.
+Without SUITE_FULL, only `logic` and `order` run, the latter with fewer scenarios. `repaired.py` checks repaired files without a drill.
 """
 
 import json
@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 
+import harmful
 import lab
 import runner
 from files import expect
@@ -21,12 +22,13 @@ from runner import IS_FULL
 from verdicts import CASES, WORKFLOWS, Verdicts, expect_in
 
 REPAIRS = pathlib.Path(__file__).parent / "repairs"
-SLOW = ["killed", "lease", "hang", "late-commit", "outage", "rate-limited", "error-answer", "manual-retry"]
+PRODUCTION = pathlib.Path(__file__).parent / "production"
+SLOW = ["killed", "lease", "hang", "late-commit", "outage", "error-answer", "error-500", "error-503", "error-504", "manual-retry"]
 QUICK = [f"--skip={scenario}" for scenario in SLOW]
-WITH_REFUSAL = [skip for skip in QUICK if "rate-limited" not in skip]
+SAMPLE_SKIPS = ["never-arrived", "recipient-rejected", "redelivered-last", "two-events", "recovery-no-answer"]
 # The repairs that each workflow with a duplicate gets.
 KNOWN = {
-    WORKFLOWS / "1-naive.json": {"key", "no-retry", "claim"},
+    WORKFLOWS / "1-naive.json": {"no-retry", "claim"},
     REPAIRS / "airtable.json": {"upsert"},
     # The result of the second write equals its input.
     REPAIRS / "equal-results.json": {"claim"},
@@ -34,7 +36,6 @@ KNOWN = {
     REPAIRS / "no-json.json": {"claim"},
     # The first version of the node needs a sheet whose header has the fields of its item, of which one is undefined.
     REPAIRS / "old-sheet.json": {"claim"},
-    REPAIRS / "resend.json": {"no-retry", "claim"},
     REPAIRS / "rows.json": {"claim"},
     # Its second item reads a position that the webhook lacks. That email must still fail, and not go out without the value.
     REPAIRS / "too-few-items.json": {"claim"},
@@ -46,13 +47,11 @@ KNOWN = {
     CASES / "postgres-claim-without-if.json": {"claim"},
     CASES / "redis-lock-released.json": {"claim"},
     CASES / "remove-duplicates-guard.json": {"claim"},
-    CASES / "retry-over-three-items.json": {"no-retry"},
     CASES / "sheet-look-up-then-append.json": {"claim"},
     CASES / "sheet-send-then-mark.json": {"claim"},
     CASES / "static-data-guard.json": {"claim"},
     CASES / "stripe-trigger-mails.json": {"claim"},
     CASES / "sub-workflow-mails.json": {"no-retry", "claim"},
-    CASES / "wait-then-resend.json": {"no-retry"},
     CASES / "worker-and-sweeper.json": {"claim"},
 }
 
@@ -63,10 +62,10 @@ def reviews(drill, call):
 
 
 class Repairs(Verdicts):
-    def fix(self, source, *flags):
+    def fix(self, source, *flags, credentials=CASES / "credentials.json"):
         """Repairs a copy of a file. Gives the finished process, its report, and the repaired file."""
         file = pathlib.Path(shutil.copy(source, tempfile.mkdtemp(dir=self.folder)))
-        command = [self.binary, "fix", file, "--n8n", "2.41.1", "--json", "--credentials", CASES / "credentials.json", *flags]
+        command = [self.binary, "fix", file, "--n8n", "2.41.1", "--json", "--credentials", credentials, *flags]
         done = subprocess.run(command, env=self.env, capture_output=True, text=True, timeout=900)
         expect("the input", file.read_text(), source.read_text())
         return done, json.loads(done.stdout or "{}"), file.with_suffix(".fixed.json")
@@ -78,12 +77,32 @@ class Repairs(Verdicts):
         expect("the verdicts", (report["before"]["verdict"], report["after"]["verdict"]), ("duplicate", "safe"))
         return report, output
 
+    def declined(self, source, reason, *flags):
+        done, report, output = self.fix(source, *flags)
+        expect("exit code, result and output", (done.returncode, report.get("result"), output.exists()), (1, "no-repair", False))
+        expect_in("the reason", reason, str(report["declined"]))
+
+    def logic(self):
+        """the scripts of the claim logic pass their own tests"""
+        node = pathlib.Path(self.installed, "node_modules/node/bin/node")
+        done = subprocess.run([node, "--test", lab.HERE / "claim_logic.test.mjs"], capture_output=True, text=True, timeout=120)
+        expect(f"the exit code, with {done.stdout[-2000:]}", done.returncode, 0)
+
+    def harmful(self):
+        """the proof rejects each repair that is known to do harm"""
+        for case in harmful.CASES:
+            runner.check(f"a harmful repair: {case.__doc__}", case, self, PRODUCTION, *QUICK)
+
     def order(self):
-        """a charge gets a key and an email a claim, and all else stays as the owner had it"""
-        page = self.folder / "proof.html"
-        report, output = self.repaired(REPAIRS / "order.json", "--html", page, *([] if IS_FULL else QUICK))
+        """a charge and an email get a claim, and all else stays as the owner had it"""
+        page, few = self.folder / "proof.html", [*QUICK, *(f"--skip={name}" for name in SAMPLE_SKIPS)]
+        report, output = self.repaired(REPAIRS / "order.json", "--html", page, *([] if IS_FULL else few))
         repairs = [(change["node"], change["repair"]) for change in report["changes"]]
-        expect("the repairs", repairs, [("Charge", "key"), ("Send receipt", "no-retry"), ("Send receipt", "claim")])
+        expect(
+            "the repairs", repairs, [(node, repair) for node in ("Charge", "Send receipt") for repair in ("no-retry", "claim")]
+        )
+        expect_in("what goes to a person", '"Send receipt", if its outcome is unknown', str(report["reviews"]))
+        expect("the executions a month", report["cost"]["executions_a_month"], 30)
         unsure = [cell for cell in report["after"]["cells"] if (cell["call"], cell["fault"]) == (2, "no-answer")]
         expect("the unsure email", [(cell["review"], cell["count"]) for cell in unsure], [(True, 1)])
         before, after = (json.loads(file.read_text()) for file in (REPAIRS / "order.json", output))
@@ -96,10 +115,10 @@ class Repairs(Verdicts):
         expect("the trigger", nodes["Order"], before["nodes"][0])
         expect("the email", nodes["Send receipt"]["parameters"], before["nodes"][2]["parameters"])
         beside = [name for name in nodes if name.endswith(" Send receipt")]
-        expect("the nodes beside the email", beside, ["Claim Send receipt", "Route Send receipt", "Record Send receipt"])
+        expect("the nodes beside the email", beside, [f"{verb} Send receipt" for verb in ("Claim", "Route", "Record", "Stop")])
         expect("places that two nodes share", len({tuple(node["position"]) for node in nodes.values()}), len(nodes))
         expect("traces of the copy", [word for word in ("127.0.0.1", '"ackdrop: ', "{run}") if word in output.read_text()], [])
-        for title in ("Before: ", "After: ", "Two different events both get through"):
+        for title in ("Before: ", "After: ", "Two different events both get through", "<title>Claim Charge</title>", "<details"):
             expect_in("the page", title, page.read_text())
 
     def known(self):
@@ -142,14 +161,14 @@ class Repairs(Verdicts):
         expect("the nodes that read by position", [node["name"] for node in own if re.search(r"[^.]\$node\[", str(node))], [])
 
     def constant_id(self):
-        """the proof rejects a constant key and a constant claim"""
+        """the proof rejects a claim on a constant"""
         done, report, output = self.fix(REPAIRS / "order.json", "--id", "'same'", *QUICK)
         expect("exit code, result and output", (done.returncode, report["result"], output.exists()), (1, "rejected", False))
         expect_in("the proof", "make 1 instead of 2", str(report["proof"]["different_events"]["against"]))
 
     def mcp_server(self):
         """the tool of an MCP server gets a claim, and a job in review does not hold up the next scenario's"""
-        report, output = self.repaired(REPAIRS / "mcp-server.json", "--store", "postgres", *WITH_REFUSAL)
+        report, output = self.repaired(REPAIRS / "mcp-server.json", "--store", "postgres", *QUICK)
         cells = {cell["fault"]: (cell["count"], cell["review"]) for cell in report["after"]["cells"]}
         expect("an unsure refund, and a refused one", (cells["no-answer"], cells["rate-limited"]), ((1, True), (1, False)))
         expect("the triggers of the copy", "Started by hand" in output.read_text(), False)
@@ -162,7 +181,7 @@ class Repairs(Verdicts):
     def agent(self):
         """a tool stops after an unknown outcome and not after a refusal, and its agent gets the claim for the event"""
         event = '{"order": "{run}", "gift": null}'
-        report, output = self.repaired(REPAIRS / "agent.json", "-d", event, *WITH_REFUSAL)
+        report, output = self.repaired(REPAIRS / "agent.json", "-d", event, *QUICK)
         expect("the claims", sorted(change["node"] for change in report["changes"]), ["AI Agent", "Announce", "Send mail"])
         cells = {cell["fault"]: (cell["count"], cell["review"]) for cell in report["after"]["cells"] if cell["call"] == 3}
         expect("an unsure email, and a refused one", (cells["no-answer"], cells["rate-limited"]), ((1, True), (1, False)))
@@ -173,17 +192,17 @@ class Repairs(Verdicts):
 
     def called_agent(self):
         """a sub-workflow that is drilled alone can call itself for claims, and its model's swallowed failure goes to review"""
-        report, _ = self.repaired(REPAIRS / "called-agent.json", *QUICK)
+        report, _ = self.repaired(REPAIRS / "called-agent.json", "--review-failures", *QUICK)
         expect("the claims", sorted(change["node"] for change in report["changes"]), ["Clerk", "Send mail"])
         reported = [reviews(report[drill], 1)["no-answer"] for drill in ("before", "after")]
         expect("whether a failure of the model is reported", reported, [False, True])
 
     def workflow_tools(self):
         """tools of both versions that call a sub-workflow get a claim, also in PostgreSQL"""
-        report, _ = self.repaired(REPAIRS / "workflow-tools.json", "--store", "postgres", *WITH_REFUSAL)
+        report, _ = self.repaired(REPAIRS / "workflow-tools.json", "--store", "postgres", *QUICK)
         expect("the claims", sorted(change["node"] for change in report["changes"]), ["New tool", "Old tool"])
-        refused = [cell["review"] for cell in report["after"]["cells"] if cell["fault"] == "rate-limited"]
-        expect("whether a refusal goes to review, as an earlier write may have happened", refused, [True])
+        refused = {(cell["count"], cell["review"]) for cell in report["after"]["cells"] if cell["fault"] == "rate-limited"}
+        expect("what follows a refusal", refused, {(1, False)})
 
     def no_waiting(self):
         """a node that starts a sub-workflow and does not wait for it gets the claim, and a failure there is not silent"""
@@ -193,7 +212,7 @@ class Repairs(Verdicts):
 
     def old_http_tools(self):
         """the model fills the placeholders of both versions of the old HTTP Request Tool, which then get a claim"""
-        report, output = self.repaired(REPAIRS / "old-http-tools.json", *WITH_REFUSAL)
+        report, output = self.repaired(REPAIRS / "old-http-tools.json", *QUICK)
         expect("the claims", sorted(change["node"] for change in report["changes"]), ["Book", "Invite"])
         expect_in("the calls of the original", "/rooms/text-…/bookings", str(report["before"]["calls"]))
         nodes = {node["name"]: node for node in json.loads(output.read_text())["nodes"]}
@@ -221,9 +240,9 @@ class Repairs(Verdicts):
 
     def doubts(self):
         """a repeat that may be a duplicate gets a claim, and a failure that nobody would notice goes to review"""
-        report, _ = self.repaired(REPAIRS / "doubts.json", *QUICK)
+        report, _ = self.repaired(REPAIRS / "doubts.json", "--review-failures", *QUICK)
         texts = {change["node"]: change["text"] for change in report["changes"]}
-        expect_in("the write that is not modelled", "claim on $('Order')", texts["Remind"])
+        expect_in("the write that is not modelled", 'of "Order"', texts["Remind"])
         expect_in("the update", "claim for each execution", texts["Store order"])
         reported = [reviews(report[drill], 3)["never-arrived"] for drill in ("before", "after")]
         expect("whether an update that never arrives is reported", reported, [False, True])
@@ -261,11 +280,10 @@ class Repairs(Verdicts):
             expect_in("the reason", "makes one item of several rows", str(report["notes"]))
 
     def resend(self):
-        """in a loop, a refused message is sent again, an unsure one is not, and the others are sent in both cases"""
-        report, _ = self.repaired(REPAIRS / "loop-resend.json", *WITH_REFUSAL)
-        cells = {cell["fault"]: cell for cell in report["after"]["cells"] if cell["call"] == 1}
-        expect("an unsure message", (cells["no-answer"]["counts"], cells["no-answer"]["review"]), ([1, 1, 1], True))
-        expect("a refused one", (cells["rate-limited"]["counts"], cells["rate-limited"]["review"]), ([1, 1, 1], False))
+        """a write that only its error branch or Retry On Fail sends again after a refusal is left to its owner, who is told what to do"""
+        for source in (REPAIRS / "loop-resend.json", REPAIRS / "resend.json", CASES / "wait-then-resend.json"):
+            self.declined(source, "Put an If on that branch", *QUICK)
+        self.declined(CASES / "retry-over-three-items.json", "only Retry On Fail", *QUICK)
 
     def replaced_guard(self):
         """a claim makes a guard that the drill has replaced irrelevant"""
@@ -289,6 +307,20 @@ class Repairs(Verdicts):
         text = output.read_text()
         expect("ON CONFLICT and Data Tables", ("ON CONFLICT" in text, "dataTable" in text), (True, False))
 
+    def limited_role(self):
+        """a role that may not create tables works once another has run the statement that the report prints"""
+        self.here.sql("postgres", "CREATE ROLE app LOGIN PASSWORD 'shop'")
+        self.here.sql("shop", "REVOKE CREATE ON SCHEMA public FROM PUBLIC")
+        [own] = [one for one in json.loads((CASES / "credentials.json").read_text()) if one["type"] == "postgres"]
+        credentials = self.folder / "limited.json"
+        credentials.write_text(json.dumps([{**own, "data": {**own["data"], "user": "app"}}]))
+        source, flags = PRODUCTION / "adyen.json", ["--store", "postgres", *QUICK]
+        _, report, _ = self.fix(source, *flags, credentials=credentials)
+        expect("the result without the table", report["result"], "rejected")
+        self.here.sql("shop", report["create_table"].replace("your_role", "app"), user="shop")
+        _, report, _ = self.fix(source, *flags, credentials=credentials)
+        expect(f"the result with it, with {report['proof']}", report["result"], "repaired")
+
     def other_credential(self):
         """the report names the credential that the drills use in place of the workflow's own, which stays in the file"""
         flow = json.loads((CASES / "postgres-claim-without-if.json").read_text())
@@ -308,6 +340,7 @@ def main():
     binary, installed, *names = sys.argv[1:]
     more = [
         "known",
+        "harmful",
         "twice",
         "unclear_id",
         "ids",
@@ -330,11 +363,12 @@ def main():
         "replaced_guard",
         "unreached",
         "postgres",
+        "limited_role",
         "other_credential",
     ]
     with lab.Lab(binary, None, None) as here, tempfile.TemporaryDirectory(prefix="ackdrop-repairs.") as folder:
         repairs = Repairs(here, installed, folder)
-        for name in names or ("order", *(more if IS_FULL else ())):
+        for name in names or ("logic", "order", *(more if IS_FULL else ())):
             case = getattr(repairs, name)
             runner.check(f"repairs, {name}: {case.__doc__}", case)
     runner.finish()

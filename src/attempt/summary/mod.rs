@@ -61,6 +61,7 @@ pub(crate) fn summarize(entry: &Entry) -> Summary {
         key_header: details.key_header.clone(),
         key_life: details.key_life.map(|life| life.whole_seconds().unsigned_abs()),
         can_decline: details.can_decline,
+        decline_field: details.decline_field.clone(),
         has_later_work: details.has_later_work,
         cancels: details.cancels.get().cloned().unwrap_or_default(),
         key_mismatch: details.key_mismatch.load(Ordering::SeqCst),

@@ -15,7 +15,7 @@ use crate::input;
 use crate::ledger::secrets;
 use crate::n8n::N8nError;
 use crate::n8n::drill::SharedArguments;
-use crate::n8n::model::{GivenWorkflow, Shard, Unreadable, choose_workflow, parse_event};
+use crate::n8n::model::{GivenWorkflow, Shard, Unreadable, Variable, choose_workflow, parse_event};
 
 /// The arguments for workflow files.
 #[derive(Debug, clap::Args)]
@@ -38,6 +38,9 @@ pub(super) struct FileOptions {
     /// Your credentials for databases, as `n8n export:credentials --decrypted` writes them; all others are dummies
     #[arg(long, value_name = "FILE", requires = "workflow")]
     pub(super) credentials: Option<String>,
+    /// A value that the workflow reads as $env.NAME, instead of a made-up one; repeatable
+    #[arg(long, value_name = "NAME=VALUE", requires = "workflow")]
+    pub(super) env: Vec<Variable>,
     /// Run a workflow file with its own nodes, without stubbing anything to reach its writes
     #[arg(long, requires = "workflow")]
     no_mending: bool,
@@ -53,6 +56,7 @@ impl FileOptions {
             ("--shard", self.shard.is_some()),
             ("--credentials", self.credentials.is_some()),
             ("--n8n", self.n8n.is_some()),
+            ("--env", !self.env.is_empty()),
             ("--no-mending", self.no_mending),
         ];
         all.into_iter().filter_map(|(flag, is_given)| is_given.then_some(flag))
@@ -162,6 +166,12 @@ impl Drill {
             if let Some(value) = value {
                 add(format!("{flag} {}", quoted(value)), is_for_fix);
             }
+        }
+        for Variable { name, value } in &self.file.env {
+            add(
+                format!("--env {}", quoted_without_secrets(&format!("{name}={value}"))),
+                true,
+            );
         }
         if self.file.no_mending {
             add("--no-mending".to_owned(), false);

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
 
+use serde_json::Value;
+
 use super::arguments::{Drill, Drilled};
 use super::file::{Inputs, usage};
 use super::fix_arguments::Fix;
@@ -12,9 +14,9 @@ use super::server::UsedServer;
 use crate::cli::{CommandError, CommandOutcome, Console};
 use crate::drill::options::DrillOptions;
 use crate::drill::shell::quoted;
-use crate::input::STDIN;
+use crate::input::{self, STDIN};
 use crate::n8n::fix::{FixError, FixJob, RepairError, RepairOptions, RepairReport, RepairResult, Store, UnclearId};
-use crate::n8n::model::GivenWorkflow;
+use crate::n8n::model::{GivenWorkflow, Unreadable};
 use crate::n8n::prepare::for_added_nodes;
 use crate::terminal::printable;
 
@@ -49,7 +51,7 @@ impl Fix {
         let result = self.repair(drill, &server, &output, &mut progress, console).await;
         server.stop().await;
         let (mut report, file) = result?;
-        if matches!(report.result(), RepairResult::Repaired | RepairResult::Partial) {
+        if self.compare.is_none() && matches!(report.result(), RepairResult::Repaired | RepairResult::Partial) {
             super::output::write(output.as_ref(), &file)?;
             report.output = Some(output);
         }
@@ -89,7 +91,10 @@ impl Fix {
         let options = RepairOptions {
             ids: self.id.clone(),
             store: self.store(&given[at])?,
+            sweep_interval: self.sweep_every,
+            reviews_failures: self.review_failures,
         };
+        let compared = self.compared(&given[at], console)?;
         given[at].expect_fields(&self.id).map_err(CommandError::Usage)?;
         let setup = server.process_setup(drill, drilled, console).await?;
         let n8n = progress
@@ -106,7 +111,8 @@ impl Fix {
             given,
             at,
             options,
-            output,
+            compared,
+            output: self.compare.as_deref().unwrap_or(output),
         };
         let (mut report, workflow) = progress
             .follow(job.run(series), console)
@@ -117,7 +123,10 @@ impl Fix {
                 FixError::N8n(error) => usage(error),
             })?;
         if workflow.is_some() && !self.skip.is_empty() {
-            report.notes.push("The proof lacks the scenarios of --skip.".to_owned());
+            report
+                .repair
+                .notes
+                .push("The proof lacks the scenarios of --skip.".to_owned());
         }
         let file = workflow.map(|workflow| job.given[at].file_with(&text, &workflow));
         Ok((report, file.unwrap_or_default()))
@@ -143,6 +152,21 @@ impl Fix {
                 "{file}: it has {} workflows; choose one with --workflow NAME",
                 own.len()
             ))),
+        }
+    }
+
+    /// Returns the workflow of `--compare`: the only one of its file, or the one with the original's name.
+    fn compared(&self, original: &GivenWorkflow, console: &mut Console<'_>) -> Result<Option<Value>, CommandError> {
+        let Some(file) = &self.compare else { return Ok(None) };
+        let shown = input::name(Path::new(file));
+        let failed = |why: &str| CommandError::Usage(format!("--compare {shown}: {why}"));
+        let all = GivenWorkflow::read(file, &shown, &console.read(file)?);
+        let all = all.map_err(|(Unreadable::Other(why) | Unreadable::Broken(why))| failed(&why))?;
+        let own = all.iter().find(|one| all.len() == 1 || one.name() == original.name());
+        let own = own.ok_or_else(|| failed("none of its workflows has the name of the original"))?;
+        match &own.defect {
+            Some(defect) => Err(CommandError::Usage(defect.clone())),
+            None => Ok(Some((*own.source.graph.original).clone())),
         }
     }
 

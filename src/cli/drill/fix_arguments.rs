@@ -11,7 +11,8 @@ use crate::cli::CommandError;
 use crate::drill::assumption::Assumption;
 use crate::drill::scenario::ScenarioName;
 use crate::input::{self, STDIN};
-use crate::n8n::fix::GivenId;
+use crate::n8n::fix::{GivenId, SweepInterval};
+use crate::n8n::model::Variable;
 
 /// The arguments of `ackdrop fix`.
 #[derive(Debug, clap::Args)]
@@ -33,6 +34,15 @@ pub(in crate::cli) struct Fix {
     /// Where the repaired workflow keeps its claims
     #[arg(long, value_name = "STORE", default_value = "data-table", value_parser = ["data-table", "postgres"])]
     pub(super) store: String,
+    /// How often a schedule looks for jobs to review; each time is an execution in n8n
+    #[arg(long, value_name = "TIME", default_value = "1d", value_parser = sweep_interval)]
+    pub(super) sweep_every: SweepInterval,
+    /// Also give a claim to each node whose failure loses work unnoticed, so that it goes to review
+    #[arg(long)]
+    pub(super) review_failures: bool,
+    /// Repair nothing, and put this changed copy of the workflow through the proof
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["output", "id", "store", "sweep_every", "review_failures"])]
+    pub(super) compare: Option<String>,
     /// Repair this workflow of an export, by name or id
     #[arg(long, value_name = "NAME")]
     workflow: Option<String>,
@@ -45,6 +55,9 @@ pub(in crate::cli) struct Fix {
     /// Your credentials for test databases, as `n8n export:credentials --decrypted` writes them
     #[arg(long, value_name = "FILE")]
     credentials: Option<String>,
+    /// A value that the workflow reads as $env.NAME, instead of a made-up one; repeatable
+    #[arg(long, value_name = "NAME=VALUE")]
+    env: Vec<Variable>,
     /// The version of n8n, instead of the n8n on the PATH or 2.41.1
     #[arg(long, value_name = "VERSION")]
     n8n: Option<String>,
@@ -69,14 +82,18 @@ pub(in crate::cli) struct Fix {
 }
 
 const EXAMPLES: &str = "\
-It drills the workflow, gives each write that happens twice a key, an upsert or a claim, and drills the result. The repair is proven if
-that drill is safe, a run without faults does the same as before, and two different events both get through.
+It drills the workflow, gives each write that happens twice a key, an upsert or a claim, and puts both files through the same
+scenarios. It writes the result only if that does no worse than the original in any of them.
 
 Examples:
   ackdrop fix order.json
   ackdrop fix order.json --id '$json.body.order_id' -o order.fixed.json --html proof.html
 
-Exit codes: 0 repaired and proven, or no duplicate; 1 a duplicate or a doubt remains; 2 it could not run, or needs --id.";
+Exit codes: 0 repaired and proven, or no duplicate; 1 not repaired, or a duplicate or a doubt remains; 2 it could not run, or needs --id.";
+
+fn sweep_interval(text: &str) -> Result<SweepInterval, String> {
+    Ok(SweepInterval::new(crate::config::duration(text)?)?)
+}
 
 impl Fix {
     /// Returns the drill that it runs before and after the repair.
@@ -88,6 +105,7 @@ impl Fix {
         (drill.assume, drill.skip, drill.provider) = (self.assume.clone(), self.skip.clone(), self.provider.clone());
         (drill.file.chosen, drill.file.credentials, drill.file.n8n) =
             (self.workflow.clone(), self.credentials.clone(), self.n8n.clone());
+        drill.file.env.clone_from(&self.env);
         Drill {
             html: self.html.clone(),
             fix: Some(self),
@@ -106,12 +124,14 @@ impl Fix {
             .into_iter()
             .chain(&self.others)
             .chain(&self.credentials)
+            .chain(&self.compare)
             .chain(&self.seed);
         let mut taken: Vec<&Path> = inputs
             .map(Path::new)
             .chain(self.provider.iter().map(PathBuf::as_path))
             .collect();
-        for (flag, file) in [("--output", Some(Path::new(&output))), ("--html", self.html.as_deref())] {
+        let written = self.compare.is_none().then(|| Path::new(&output));
+        for (flag, file) in [("--output", written), ("--html", self.html.as_deref())] {
             let Some(file) = file else { continue };
             if file == Path::new(STDIN) || file.is_dir() || taken.iter().any(|other| is_same(file, other)) {
                 let why = "must name a file that this command does not use otherwise";

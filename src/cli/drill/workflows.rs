@@ -78,7 +78,9 @@ impl Drill {
         let program = crate::n8n::find(self.file.n8n.as_deref(), &env::cache(), &mut |text| console.say(text)).await;
         let program = program.map_err(usage)?;
         console.say("Starting an n8n for this drill…");
-        let own = given.iter().flat_map(|given| given.source.variables()).collect();
+        let made_up = given.iter().flat_map(|given| given.source.variables());
+        let own = self.file.env.iter().map(|one| (one.name.clone(), one.value.clone()));
+        let own = made_up.chain(own).collect();
         let started = N8n::start_behind(setup.firewall.clone(), program, setup.variables.clone(), own);
         Ok(Arc::new(started.await.map_err(usage)?))
     }

@@ -192,6 +192,11 @@ pub(crate) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: 
                 advice("A retry and an alert cannot be told apart", why, &fix),
             )
         }
+        Doubt::NothingTried => advice(
+            "No scenario was tried",
+            "The chosen scenarios found no place in this workflow, or proved nothing.".to_owned(),
+            "Choose another one with --only, or run the whole drill.",
+        ),
         Doubt::Stopped => advice(
             "The drill was stopped",
             "It was still watching for late calls.".to_owned(),

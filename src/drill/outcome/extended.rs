@@ -61,15 +61,8 @@ impl DrillOutcome {
 
     /// Takes out of the verdict each extended scenario that proved nothing.
     pub(super) fn set_aside_undecided(&mut self) {
-        // A repair promises nothing about work that only an extended scenario loses.
-        let mildest = if self.is_for_repair {
-            Verdict::Lost
-        } else {
-            Verdict::Inconclusive
-        };
-        let is_undecided = |result: &mut ScenarioResult| {
-            result.name.is_extended() && (Verdict::Inconclusive..=mildest).contains(&result.verdict())
-        };
+        let is_undecided =
+            |result: &mut ScenarioResult| result.name.is_extended() && result.verdict() == Verdict::Inconclusive;
         for result in self.results.extract_if(.., is_undecided) {
             // Its second fault was planned for a read of another run, or for a pause that only a busy machine had caused.
             let has_no_place = result.run.fired && result.judgement.doubt == Some(Doubt::NotFired);

@@ -65,8 +65,6 @@ pub(crate) struct DrillOutcome {
     pub(crate) fails_on_lost: bool,
     /// Whether the user has named the scenarios, so that an extended one fails the drill as any other does.
     pub(crate) has_named_scenarios: bool,
-    /// Whether it is a drill of a repair.
-    pub(crate) is_for_repair: bool,
     /// Whether the clock advanced before each try of a job but the first.
     pub(crate) has_delayed_retries: bool,
     /// How long the drill watched for late calls. None if nothing could call once the command's processes had ended.
@@ -102,6 +100,7 @@ impl DrillOutcome {
         omitted.extend(model::omission(options, &baseline));
         let mut names = call_names(&baseline);
         for (name, call) in names.iter_mut().zip(&baseline.calls) {
+            *name = name.clone().without_samples(options.traits().sample_hosts);
             name.nodes.clone_from(&call.origin.nodes);
         }
         tell_apart(&baseline, &mut names);
@@ -115,7 +114,6 @@ impl DrillOutcome {
             direct: DirectConnections::of(options, baseline.is_async),
             model_assumptions: model::assumptions(options, &baseline),
             has_named_scenarios: !options.only.is_empty(),
-            is_for_repair: options.drilled_nodes.is_some(),
             has_delayed_retries: !baseline.is_async && options.delay_before(retry).is_some(),
             baseline,
             names,
@@ -165,7 +163,9 @@ impl DrillOutcome {
         self.set_aside_undecided();
         let doubt = self.judge_closing_runs();
         self.set_aside_undecided();
-        doubt
+        // What `--only` names may have had no place in this workflow, and a pass needs evidence.
+        let has_seen_nothing = self.results.is_empty() && self.warnings.is_empty() && !self.undecided.is_empty();
+        doubt.or((self.has_named_scenarios && has_seen_nothing).then_some(Doubt::NothingTried))
     }
 
     /// Lists something as not tried.
@@ -389,7 +389,7 @@ impl DrillOutcome {
             .call
             .filter(|call| baseline.main_effect(*call).class == duplicate.first.class)
         else {
-            return CallName::of_effect(&duplicate.first, &result.run.id);
+            return CallName::of_effect(&duplicate.first, &result.run.id).without_samples(self.target.sample_hosts);
         };
         let has_own_name =
             self.names[call].nodes.is_empty() && baseline.group(baseline.calls[call].group).count() <= MAX_SINGLE_CALLS;

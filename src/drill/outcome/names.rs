@@ -79,6 +79,14 @@ impl CallName {
         }
     }
 
+    /// Returns it without a host that only a sample has named.
+    pub(crate) fn without_samples(mut self, hosts: &[&str]) -> Self {
+        if hosts.contains(&self.service.as_str()) {
+            (self.service, self.done) = ("HTTP".to_owned(), "sent to a computed URL".to_owned());
+        }
+        self
+    }
+
     /// Names a read of the run with this number.
     pub(crate) fn of_read(read: &Request, run: &str) -> Self {
         let (method, place) = read.summary.endpoint.split_once(' ').unwrap_or_default();

@@ -48,8 +48,12 @@ impl Plan {
         let wanted = match &options.only[..] {
             [] => all
                 .into_iter()
-                .filter(|name| is_worth_running(baseline, &sampled, *name))
-                .filter(|name| nodes.as_ref().is_none_or(|nodes| nodes.is_worth_running(*name)))
+                .filter(|name| {
+                    let is_of_node = nodes.as_ref().is_none_or(|nodes| nodes.is_worth_running(*name));
+                    // A repair can strand a job at any refusal, also where nothing can happen twice.
+                    let tests_repair = options.drilled_nodes.is_some() && name.scenario.refuses();
+                    tests_repair || (is_of_node && is_worth_running(baseline, &sampled, *name))
+                })
                 .collect(),
             only => selected(options, baseline, &all, only)?,
         };

@@ -8,7 +8,7 @@ use crate::drill::options::duration_text;
 use crate::drill::outcome::{CallName, DrillOutcome};
 use crate::drill::runner::OTHER_KEY_TRIES;
 use crate::drill::scenario::{ScenarioName, Step};
-use crate::drill::verdict::{Effect, OpenCalls, ScenarioResult, Untried, Verdict};
+use crate::drill::verdict::{Doubt, Effect, OpenCalls, ScenarioResult, Untried, Verdict, masked};
 use crate::drill::wording::{and, counted, distinct, time_span};
 use crate::ledger::Outcome;
 use crate::ledger::summary::Category;
@@ -30,7 +30,15 @@ pub(crate) fn assumptions(outcome: &DrillOutcome) -> Vec<String> {
     let harmless = distinct(harmless.map(|request| request.summary.endpoint.replace(&baseline.run.id, "*")));
     let harmless = (!harmless.is_empty()).then(|| format!("harmless to repeat: {}", and(&harmless)));
     let open = OpenCalls::of(&baseline.run, &baseline.assumptions);
-    let unread = distinct(open.harmless().map(|endpoint| endpoint.replace(&baseline.run.id, "*")));
+    let decides = |endpoint: &str| {
+        let mut doubts = outcome
+            .results
+            .iter()
+            .filter_map(|result| result.judgement.doubt.as_ref());
+        doubts.any(|doubt| matches!(doubt, Doubt::Unmodelled(call) if masked(&call.endpoint) == masked(endpoint)))
+    };
+    let unread = open.harmless().filter(|endpoint| !decides(endpoint));
+    let unread = distinct(unread.map(|endpoint| endpoint.replace(&baseline.run.id, "*")));
     let unread =
         (!unread.is_empty()).then(|| format!("not modelled, and its response decides nothing: {}", and(&unread)));
     let is_assumed =

@@ -41,6 +41,13 @@ pub(crate) fn too_often(outcome: &DrillOutcome) -> Vec<String> {
 
 /// Returns the sentence that says it all.
 pub(crate) fn sentence(outcome: &DrillOutcome) -> String {
+    match &outcome.target_summary.defect {
+        Some(defect) => format!("The workflow is broken: {defect}. {}", verdict_sentence(outcome)),
+        None => verdict_sentence(outcome),
+    }
+}
+
+fn verdict_sentence(outcome: &DrillOutcome) -> String {
     let event = &outcome.event;
     match outcome.verdict() {
         Verdict::Duplicate => format!("One {event} can be {}.", and(&too_often(outcome))),
@@ -83,6 +90,7 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
         (Some(Doubt::Replaced(_)), _) => "depends on a replaced node",
         (Some(Doubt::OtherContent(_)), _) => "a retry or an alert",
         (Some(Doubt::Stopped), _) => "stopped",
+        (Some(Doubt::NothingTried), _) => "nothing was tried",
         (Some(Doubt::Recalculated(_)), _) => "ends with another value",
         (Some(Doubt::RunFailed(RunFailure::Timeout(_))), _) => "did not end",
         (Some(Doubt::RunFailed(RunFailure::Worker(_))), _) => "the worker did not come back",

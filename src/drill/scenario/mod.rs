@@ -170,6 +170,16 @@ impl Scenario {
         matches!(self.fault, Injection::Decline | Injection::RejectRecipient(_))
     }
 
+    /// Returns whether its fault tells the client for certain that the call did not take effect, also if only for now.
+    pub(crate) fn refuses(&self) -> bool {
+        self.is_refusal() || matches!(self.fault, Injection::Refuse(_))
+    }
+
+    /// Returns whether its fault leaves the client without knowledge of whether the call took effect.
+    pub(crate) fn hides_outcome(&self) -> bool {
+        !self.refuses() && !matches!(self.fault, Injection::None | Injection::Align | Injection::FailRead)
+    }
+
     /// Returns whether its call has taken effect when the fault comes.
     pub(crate) fn commits(&self) -> bool {
         matches!(self.point, Point::AfterCommit | Point::NextCall)

@@ -103,6 +103,8 @@ pub(crate) struct RunNotes {
 /// What a hosted target adds to the report.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TargetSummary {
+    /// Why it fails in production even without a fault.
+    pub(crate) defect: Option<String>,
     /// Why a drill without a duplicate says nothing about production.
     pub(crate) doubt: Option<String>,
     /// Further remarks, each with its label.

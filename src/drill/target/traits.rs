@@ -72,6 +72,8 @@ pub(crate) struct TargetTraits {
     pub(crate) races_inside_node: bool,
     /// Whether its calls are made from samples, which can make two of them equal.
     pub(crate) has_samples: bool,
+    /// The hosts that it calls only because a sample names them.
+    pub(crate) sample_hosts: &'static [&'static str],
     /// Whether it has sweepers of its own, which a start for a sweep runs.
     pub(crate) has_sweepers: bool,
     /// The names of those sweepers that the user has built.

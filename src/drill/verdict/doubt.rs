@@ -44,6 +44,8 @@ pub(crate) enum Doubt {
     Blocked(Vec<BlockedCall>),
     /// The drill was stopped while it still watched or confirmed.
     Stopped,
+    /// None of the chosen scenarios has shown anything.
+    NothingTried,
     /// The TLS handshakes for this address failed, so its calls never arrived.
     Handshake(String),
     /// This error ended the drill after it had seen a duplicate.

@@ -31,7 +31,7 @@ pub(crate) use self::failed_job::{Backlog, backlog, has_failed_again};
 pub(crate) use self::neighbours::Neighbours;
 use self::recalculation::recalculated_call;
 pub(crate) use self::scenario_result::{Blockage, ScenarioResult, Untried};
-pub(crate) use self::signature::{RUN, Signature, pair, without_run};
+pub(crate) use self::signature::{RUN, Signature, masked, pair, without_run};
 pub(crate) use self::state::{Effect, KEY_FIELD};
 pub(crate) use self::unmodelled::{OpenCalls, UnmodelledCall};
 use super::observed::{Request, Run, TryReason};

@@ -7,9 +7,9 @@ use crate::drill::target::{RunNotes, Runtime, TargetKind, TargetSummary, TargetT
 use crate::drill::wording::in_quotes;
 use crate::n8n::analysis::{keeps_history, uses_server, uses_unmocked_store};
 use crate::n8n::model::{
-    Change, ChangeKind, Execution, Node, TriggerKind, is_claim_node, longest_interval, uses_claims,
+    Change, ChangeKind, Execution, Node, TriggerKind, VARIABLE_HOST, is_claim_node, longest_interval, uses_claims,
 };
-use crate::n8n::prepare::{Bundle, RETRY_PAUSE, SHORT_TIMEOUT, StartedTrigger, Variant, WorkingCopy};
+use crate::n8n::prepare::{Bundle, RETRY_PAUSE, SAMPLE_HOST, SHORT_TIMEOUT, StartedTrigger, Variant, WorkingCopy};
 
 /// The label of a remark about a credential that is used in place of another.
 pub(crate) const CREDENTIAL_REMARK: &str = "Credential";
@@ -95,6 +95,7 @@ impl WorkflowAnalysis {
                 TriggerKind::Person => "a person starts it",
                 TriggerKind::Caller | TriggerKind::Sender => "it is called",
             },
+            sample_hosts: &[SAMPLE_HOST, VARIABLE_HOST],
             runtime: Some(runtime),
             ..TargetTraits::new(TargetKind::Hosted, arguments, &[event])
         }
@@ -176,6 +177,7 @@ impl WorkflowAnalysis {
         let mut remarks: Vec<_> = substitutions.map(|text| (CREDENTIAL_REMARK, text.clone())).collect();
         remarks.extend([("Copy", self.copy_remark()), ("Seeded", self.seed_remark())]);
         TargetSummary {
+            defect: self.defect(),
             doubt: self.doubt(),
             remarks,
             has_sweeper_claimed: self.has_sweeper_claimed(),

@@ -11,9 +11,12 @@ use crate::drill::wording::in_quotes;
 use crate::n8n::analysis::{has_opaque_condition, uses_server};
 use crate::n8n::model::{
     Change, ChangeKind, Execution, Node, TriggerKind, claim_of, is_claim, is_claim_node, is_per_execution,
+    node_references, strings_in,
 };
 use crate::n8n::prepare::{StartedTrigger, WorkingCopy};
 
+/// The error with which n8n fails an expression that names no node of its workflow.
+const MISSING_NODE: &str = "Referenced node doesn't exist";
 /// The parameters that say where a write goes.
 const RECIPIENTS: [&str; 7] = ["toEmail", "sendTo", "toRecipients", "to", "chatId", "channelId", "url"];
 
@@ -51,6 +54,24 @@ impl WorkflowAnalysis {
             }
         }
         guards.into_iter().max_by_key(|guard| guard.is_in_loop)
+    }
+
+    /// Returns why the file fails whatever its event is: a node that the drill had to get past reads one that does not exist.
+    pub(crate) fn defect(&self) -> Option<String> {
+        let mut failures = self
+            .changes()
+            .filter(|(_, change)| change.to_string().contains(MISSING_NODE));
+        failures.find_map(|(at, change)| {
+            let (graph, text) = (&self.bundle.copies[at].graph, change.to_string());
+            let nodes: Vec<_> = graph.original_nodes().collect();
+            let mut named = nodes.iter().filter(|node| text.contains(&in_quotes(node.name())));
+            named.find_map(|node| {
+                let mut read = strings_in(node.parameters()).into_iter().flat_map(node_references);
+                let (missing, _) = read.find(|(name, _)| nodes.iter().all(|other| other.name() != *name))?;
+                let [node, missing] = [node.name(), missing].map(in_quotes);
+                Some(format!("{node} reads the node {missing}, which does not exist"))
+            })
+        })
     }
 
     /// Returns why a drill without a duplicate says nothing about the file: a guard, read or write was replaced, or never ran.

@@ -15,6 +15,7 @@ use crate::client::SuiteClient;
 use crate::drill::options::DrillOptions;
 use crate::drill::outcome::{DrillOutcome, blocked_note};
 use crate::drill::runner::{DrillStep, run_to_outcome};
+use crate::drill::scenario::ScenarioName;
 use crate::drill::set::{DrillSet, Subject};
 use crate::drill::target::Target;
 use crate::drill::verdict::Verdict;
@@ -45,8 +46,9 @@ pub(crate) struct Series<'s> {
     pub(crate) reach: Option<String>,
     /// Whether the user has named no scenarios, so that further branches are worth their time.
     pub(crate) is_whole: bool,
-    /// For a repair, which must know the duplicates of all branches: those that are drilled even if another drill reaches their writes.
-    pub(crate) for_repair: Option<Vec<Subject>>,
+    /// For a repair, which must know the duplicates of all branches: the drills of the original so far. Each is made again, with the
+    /// same inputs.
+    pub(crate) for_repair: Option<Vec<DrilledTrigger>>,
 }
 
 #[derive(Default)]
@@ -104,6 +106,23 @@ impl Series<'_> {
             add_failure(set, subject, &why);
         }
         Ok(pass.result)
+    }
+
+    /// Runs these scenarios on a trigger that was drilled before.
+    pub(crate) async fn play(
+        &self,
+        workflow: &Arc<Workflow>,
+        only: Vec<ScenarioName>,
+    ) -> Result<DrillOutcome, N8nError> {
+        workflow.deploy_again().await?;
+        let target = WorkflowTarget::new(Arc::clone(workflow), &workflow.event(), String::new());
+        let options = DrillOptions {
+            only,
+            ..(self.options)(Arc::new(target))
+        };
+        let outcome = run_to_outcome(&options, &self.steps).await;
+        drop(workflow.end().await);
+        Ok(outcome)
     }
 
     pub(crate) fn say(&self, line: String) {
@@ -176,6 +195,7 @@ impl Pass<'_> {
         let required = for_repair
             .iter()
             .flatten()
+            .map(|drilled| &drilled.subject)
             .filter(|one| one.trigger.as_ref() == Some(&case.trigger));
         let mut search = BranchSearch::new(required.filter_map(|one| one.reach.clone()).collect(), unreached);
         let searches = self.series.is_whole && case.reach.is_none() && given.source.event.is_none();
@@ -257,7 +277,7 @@ impl Pass<'_> {
                 outcome: outcome.clone(),
             };
             self.result.triggers.push(drilled);
-        } else if !analysis.repeated_writes(&outcome).is_empty() {
+        } else if analysis.has_repair(&outcome) {
             outcome.fix_command = series
                 .arguments
                 .fix_command(workflows, &analysis.bundle)
@@ -277,7 +297,10 @@ impl Pass<'_> {
         if let Some(firewall) = firewall {
             firewall.forget_blocked();
         }
-        let prepared = Workflow::prepare_case(Arc::clone(n8n), self.workflows, case, server.clone());
+        let mut originals = self.series.for_repair.iter().flatten();
+        let original = originals.find(|drilled| drilled.subject.is_same_branch(&self.subject(case)));
+        let original = original.map(|drilled| &drilled.workflow.analysis.bundle);
+        let prepared = Workflow::prepare_case(Arc::clone(n8n), self.workflows, case, server.clone(), original);
         let prepared = stop.run_until_cancelled(prepared).await.ok_or(NOT_TRIED)?;
         prepared.map_err(|error| {
             match firewall

@@ -12,7 +12,7 @@ use crate::drill::target::RunNotes;
 use crate::n8n::N8nError;
 use crate::n8n::analysis::{Case, NoCase, WorkflowSet};
 use crate::n8n::model::{Change, GivenWorkflow, RUN_NUMBER, TriggerKind, WorkflowSource};
-use crate::n8n::prepare::{Bundle, Variant};
+use crate::n8n::prepare::{Bundle, Variant, with_long_ids, with_run};
 use crate::n8n::runtime::{Delivered, Deployment, N8n, SetupRuns, Watch};
 
 /// Why a workflow needs no drill although it sends POST requests.
@@ -57,6 +57,14 @@ impl RunEnd {
     }
 }
 
+/// How two different events arrive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum EventPair {
+    OneAfterTheOther,
+    AtOnce,
+    WithLongIds,
+}
+
 /// What the sender of an event got.
 #[derive(Debug)]
 pub(crate) struct Response {
@@ -76,22 +84,27 @@ impl Workflow {
         let cases = workflows.cases(0, true);
         let cases =
             cases.map_err(|(NoCase::Skipped(why) | NoCase::Unusable(why))| N8nError::File(format!("{name}: {why}")))?;
-        let prepared = Self::prepare_case(n8n, &workflows, &cases[0], server).await?;
+        let prepared = Self::prepare_case(n8n, &workflows, &cases[0], server, None).await?;
         prepared.ok_or_else(|| N8nError::File(format!("{name}: {ONLY_READS}")))
     }
 
-    /// Does the same for one trigger of a set of workflows. Returns nothing if its requests turn out to be reads.
+    /// Does the same for one trigger of a set of workflows. Returns nothing if its requests turn out to be reads. A repaired workflow
+    /// gets the inputs of its `original`.
     pub(crate) async fn prepare_case(
         n8n: Arc<N8n>,
         workflows: &WorkflowSet,
         case: &Case,
         server: SuiteClient,
+        original: Option<&Bundle>,
     ) -> Result<Option<Self>, N8nError> {
         let source = &workflows.given[case.workflow].source;
         let failed = |why: String| N8nError::File(format!("{}: {why}", source.name));
         n8n.revive().await?;
         let mut bundle = Bundle::new(workflows, case).map_err(failed)?;
         bundle.stub_missing_servers(workflows, source).map_err(failed)?;
+        original
+            .into_iter()
+            .for_each(|original| bundle.take_inputs_of(original));
         let mut deployment = Deployment::new(Arc::clone(&n8n), server.clone(), source);
         let mut setup = SetupRuns {
             n8n: &n8n,
@@ -104,6 +117,10 @@ impl Workflow {
             Err(_) if !bundle.has_writes() => return Ok(None),
             Err(why) => return Err(failed(with_tried_changes(why, &bundle))),
         };
+        // The setup has added the stubs.
+        original
+            .into_iter()
+            .for_each(|original| bundle.take_inputs_of(original));
         Ok(Some(Self {
             timeout: source.timeout,
             changes: bundle.changes().cloned().collect(),
@@ -149,10 +166,10 @@ impl Workflow {
     pub(crate) async fn run_two(
         &self,
         [first, second]: &[String; 2],
-        at_once: bool,
+        how: EventPair,
     ) -> Result<Vec<Response>, N8nError> {
-        // Another workflow may have run since its drill.
-        self.deployment.lock().await.clear().await?;
+        self.deploy_again().await?;
+        let at_once = how == EventPair::AtOnce;
         let variant = if at_once {
             self.analysis.aligned()
         } else {
@@ -160,7 +177,11 @@ impl Workflow {
         };
         self.begin(first, &variant).await?;
         let (watch, bundle) = (self.watch()?, &self.analysis.bundle);
-        let deliver = async |run_id| watch.deliver_as(run_id, bundle, 0, self.timeout).await;
+        let event = match how {
+            EventPair::WithLongIds => with_long_ids(&bundle.triggers[0].event),
+            _ => bundle.triggers[0].event.clone(),
+        };
+        let deliver = async |run_id| watch.deliver_event(with_run(&event, run_id), 0, self.timeout).await;
         let add_second = async || self.deployment.lock().await.add_samples(bundle, second).await;
         let delivered = if at_once {
             add_second().await?;
@@ -179,6 +200,12 @@ impl Workflow {
             .into_iter()
             .map(|Delivered { status, body, .. }| Response { status, body })
             .collect())
+    }
+
+    /// Prepares for further runs, after another workflow has run.
+    pub(crate) async fn deploy_again(&self) -> Result<(), N8nError> {
+        self.n8n.revive().await?;
+        self.deployment.lock().await.clear().await
     }
 
     /// Stops what is left of the last run.

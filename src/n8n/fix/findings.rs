@@ -1,14 +1,16 @@
 //! The findings of a drill by node, for a repair.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::repair::{Findings, RepeatedWrite, Repetition};
+use super::repair::{Findings, ProviderKey, RepeatedWrite, Repetition};
 use crate::drill::findings::{Cause, cause};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::verdict::{Doubt, Duplicate, Loss, ScenarioResult};
 use crate::n8n::drill::{Site, WorkflowAnalysis};
+use crate::n8n::model::Graph;
 
 impl Findings {
     /// Adds what the drills of one round have found.
@@ -31,9 +33,15 @@ impl Findings {
 }
 
 impl WorkflowAnalysis {
-    /// Returns the repeats for which there is a repair, each once. A claim holds whatever a guard or the real service would do, so
-    /// those that are only a doubt are among them.
-    pub(crate) fn repeated_writes(&self, outcome: &DrillOutcome) -> Vec<RepeatedWrite> {
+    /// Returns whether `ackdrop fix` may be able to repair anything that a drill has found.
+    pub(crate) fn has_repair(&self, outcome: &DrillOutcome) -> bool {
+        let repeated = self.repeated_writes(outcome);
+        repeated.iter().any(|one| one.obstacle().is_none())
+    }
+
+    /// Returns the repeats, each once. A claim holds whatever a guard or the real service would do, so those that are only a doubt are
+    /// among them.
+    fn repeated_writes(&self, outcome: &DrillOutcome) -> Vec<RepeatedWrite> {
         let mut all = Vec::new();
         for result in &outcome.results {
             let repeats = result
@@ -74,7 +82,8 @@ impl WorkflowAnalysis {
         Some(RepeatedWrite {
             site: self.site_of(outcome, call)?,
             how: Repetition::SecondRun,
-            key_header: None,
+            key: None,
+            decline_field: None,
             mergers: self.mergers(),
         })
     }
@@ -102,15 +111,16 @@ impl WorkflowAnalysis {
             _ if is_same_try => self.repetition_in_execution(&site, times)?,
             _ => Repetition::SecondRun,
         };
-        let key_header = repeat
-            .summary
-            .key_header
-            .clone()
-            .filter(|_| duplicate.repeat.enforces_key && cause != Cause::ExpiredKey);
+        let summary = &repeat.summary;
+        let key = summary.key_header.clone().map(|header| ProviderKey {
+            header,
+            life: Duration::from_secs(summary.key_life.unwrap_or_default()),
+        });
         Some(RepeatedWrite {
             site,
             how,
-            key_header,
+            key: key.filter(|_| duplicate.repeat.enforces_key && cause != Cause::ExpiredKey),
+            decline_field: summary.decline_field.clone(),
             mergers: self.mergers(),
         })
     }
@@ -123,13 +133,32 @@ impl WorkflowAnalysis {
         if let Some(node) = self.retrying_node(first, repeat) {
             return node.own_name().map(Repetition::Retry);
         }
-        let other = self.site_at(repeat)?;
-        Some(if other == *site {
+        let (graph, other) = (&self.bundle.copies[0].graph, self.site_at(repeat)?);
+        if !follows_error(graph, &site.node, &other.node) {
+            return None;
+        }
+        Some(if other.node == site.node {
             Repetition::Loop
         } else {
             Repetition::Resend(other.node)
         })
     }
+}
+
+/// Returns whether a node can get the item with which another has failed. Loop Over Items goes on with the next item.
+fn follows_error(graph: &Graph, failed: &str, node: &str) -> bool {
+    let outputs = graph.outputs(failed).into_iter();
+    let mut next: Vec<_> = outputs
+        .skip(graph.error_output(failed).unwrap_or_default())
+        .flatten()
+        .collect();
+    let mut seen = BTreeSet::new();
+    while let Some(name) = next.pop() {
+        if !graph.get(name).is("splitInBatches") && seen.insert(name) {
+            next.extend(graph.outputs(name).concat());
+        }
+    }
+    graph.get(failed).continues_on_error() && seen.contains(node)
 }
 
 fn is_of_tool(outcome: &DrillOutcome, call: usize) -> bool {

@@ -7,7 +7,7 @@ mod report;
 mod rounds;
 
 #[cfg(test)]
-pub(crate) use self::repair::{Findings, RepeatedWrite, Repetition};
-pub(crate) use self::repair::{GivenId, RepairError, RepairOptions, Store, UnclearId};
+pub(crate) use self::repair::{Findings, ProviderKey, RepeatedWrite, Repetition};
+pub(crate) use self::repair::{GivenId, RepairError, RepairOptions, Store, SweepInterval, UnclearId};
 pub(crate) use self::report::{RepairReport, RepairResult};
 pub(crate) use self::rounds::{FixError, FixJob};

@@ -1,5 +1,7 @@
 //! Drills a workflow, repairs it and drills the result, until a round changes nothing.
 
+use serde_json::Value;
+
 use super::proof::Differences;
 use super::repair::{Findings, Repair, RepairError, RepairOptions};
 use super::report::RepairReport;
@@ -28,61 +30,89 @@ pub(crate) struct FixJob<'j> {
     /// Its position among those.
     pub(crate) at: usize,
     pub(crate) options: RepairOptions,
+    /// The changed workflow that is judged in the place of a repair.
+    pub(crate) compared: Option<Value>,
     /// The name of the repaired file.
     pub(crate) output: &'j str,
 }
 
 impl FixJob<'_> {
     /// Returns the report, and the repaired workflow if anything was changed.
-    pub(crate) async fn run(
-        &self,
-        mut series: Series<'_>,
-    ) -> Result<(RepairReport, Option<serde_json::Value>), FixError> {
+    pub(crate) async fn run(&self, mut series: Series<'_>) -> Result<(RepairReport, Option<Value>), FixError> {
         let original = series.n8n.workflows(self.given.clone());
         series.for_repair = Some(Vec::new());
         let before = self.drill(&series, &original).await?;
-        series.for_repair = Some(before.triggers.iter().map(|drilled| drilled.subject.clone()).collect());
+        series.for_repair = Some(before.triggers.clone());
+        let (repair, after) = match &self.compared {
+            Some(workflow) if !before.triggers.is_empty() => {
+                let repair = Repair {
+                    workflow: workflow.clone(),
+                    ..Repair::default()
+                };
+                (repair, Some(self.drill_changed(&series, &before, workflow).await?))
+            }
+            _ => self.repair(&series, &original, &before).await?,
+        };
+        let (graph, mut proof) = (original.graph(self.at), None);
+        if let Some(after) = after {
+            series.say("Comparing it with the original…".to_owned());
+            let compared = Differences::between(&series, &before, &after);
+            let compared = series.stop.run_until_cancelled(compared).await;
+            let compared = compared.filter(|_| !series.stop.is_cancelled());
+            let mut differences = compared.ok_or(FixError::Stopped)?.map_err(FixError::N8n)?;
+            differences.note_unproven(&graph.original, &repair.workflow, &after);
+            proof = Some((after.set, differences));
+        }
+        let workflow = proof.as_ref().map(|_| repair.workflow.clone());
+        let report = RepairReport {
+            original: (*graph.original).clone(),
+            before: before.set,
+            after: proof,
+            repair,
+            output: None,
+        };
+        Ok((report, workflow))
+    }
+
+    /// Returns the last repair, and its drills if it has changed anything.
+    async fn repair(
+        &self,
+        series: &Series<'_>,
+        original: &WorkflowSet,
+        before: &SeriesResult,
+    ) -> Result<(Repair, Option<SeriesResult>), FixError> {
         let mut findings = Findings::default();
         if before.set.verdict() == Verdict::Duplicate {
-            findings.add(analysed(&before));
+            findings.add(analysed(before));
         }
-        let (mut notes, mut last) = (Vec::new(), None::<(Repair, SeriesResult)>);
+        let (mut last, mut drills) = (Repair::default(), None);
         for _ in 0..MAX_ROUNDS {
-            let repair = original
-                .repair(self.at, &findings, &self.options)
-                .map_err(FixError::Repair)?;
-            notes.clone_from(&repair.notes);
-            if repair.steps.is_empty() || last.as_ref().is_some_and(|(last, _)| last.workflow == repair.workflow) {
-                break;
+            let repair = original.repair(self.at, &findings, &self.options);
+            let repair = repair.map_err(FixError::Repair)?;
+            if repair.steps.is_empty() {
+                return Ok((repair, None));
+            } else if repair.workflow == last.workflow {
+                return Ok((repair, drills));
             }
-            series.say("Drilling the repaired workflow…".to_owned());
-            let mut given = self.given.clone();
-            given[self.at].replace(self.output, &repair.workflow);
-            let mut after = self.drill(&series, &series.n8n.workflows(given)).await?;
-            keep_unproven_branches(&before, &mut after);
+            let after = self.drill_changed(series, before, &repair.workflow).await?;
             findings.add(analysed(&after));
-            last = Some((repair, after));
+            (last, drills) = (repair, Some(after));
         }
-        let (mut steps, mut proof, mut workflow) = (Vec::new(), None, None);
-        if let Some((repair, after)) = last {
-            series.say("Comparing it with the original…".to_owned());
-            let compared = series
-                .stop
-                .run_until_cancelled(Differences::between(&series.server, &before, &after))
-                .await;
-            let differences = compared.ok_or(FixError::Stopped)?.map_err(FixError::N8n)?;
-            (steps, proof, workflow) = (repair.steps, Some((after.set, differences)), Some(repair.workflow));
-        }
-        Ok((
-            RepairReport {
-                before: before.set,
-                after: proof,
-                steps,
-                output: None,
-                notes,
-            },
-            workflow,
-        ))
+        Ok((last, drills))
+    }
+
+    async fn drill_changed(
+        &self,
+        series: &Series<'_>,
+        before: &SeriesResult,
+        workflow: &Value,
+    ) -> Result<SeriesResult, FixError> {
+        series.say("Drilling the repaired workflow…".to_owned());
+        let mut given = self.given.clone();
+        given[self.at].replace(self.output, workflow);
+        let mut after = self.drill(series, &series.n8n.workflows(given)).await?;
+        keep_unproven_branches(before, &mut after);
+        Ok(after)
     }
 
     async fn drill(&self, series: &Series<'_>, workflows: &WorkflowSet) -> Result<SeriesResult, FixError> {

@@ -15,6 +15,8 @@ pub(crate) const MCP_SCOPE: &str = "' for an MCP client'";
 pub(crate) const AGE_LIMIT_MINUTES: u32 = 45;
 pub(crate) const AGE_LIMIT: &str = "{ minutes: 45 }";
 pub(crate) const AGE_LIMIT_IN_SQL: &str = "interval '45 minutes'";
+/// The message with which an execution ends after a claimed write has failed, or if its job is unfinished.
+pub(crate) const STOP_MESSAGE: &str = "={{ $json.error ?? 'Under way or in review: ' + $json.ackdrop.job }}";
 
 fn is_step(node: &Node, step: &str) -> bool {
     let arguments = node.parameters()["workflowInputs"]["value"][FIELD].as_str();
@@ -57,6 +59,11 @@ pub(crate) fn stops_after_error(node: &Node) -> bool {
     is_record(node) && node.mentions("'stopWorkflow'")
 }
 
+/// Returns whether a node ends the execution in the place of a claimed write.
+pub(crate) fn is_stop(node: &Node) -> bool {
+    node.parameters()["errorMessage"] == STOP_MESSAGE
+}
+
 /// Returns whether a node routes items by what the claim logic has put in them.
 pub(crate) fn is_route(node: &Node) -> bool {
     let parameters = node.parameters();
@@ -69,9 +76,9 @@ pub(crate) fn is_route(node: &Node) -> bool {
     read.is_some_and(|(_, field)| field.starts_with(FIELD))
 }
 
-/// Returns whether a node is one of those beside a write. Without a fault, they pass their items on as they are.
+/// Returns whether a node is one of those beside a write, or starts a sweep. Without a fault, they pass their items on as they are.
 pub(crate) fn is_claim_node(node: &Node) -> bool {
-    is_claim(node) || is_record(node) || is_route(node)
+    is_claim(node) || is_record(node) || is_route(node) || is_step(node, "sweep")
 }
 
 /// Returns whether a node reads or writes a table of claims.

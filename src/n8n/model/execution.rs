@@ -6,6 +6,7 @@ use serde_json::Value;
 use time::{Duration, OffsetDateTime};
 
 use super::graph::Graph;
+use super::json::fields_of;
 
 /// How the names of the nodes begin that a drill adds to a copy.
 pub(crate) const ADDED: &str = "ackdrop: ";
@@ -43,6 +44,9 @@ pub(crate) struct Execution {
     pub(crate) items: BTreeMap<String, Vec<usize>>,
     /// The nodes that failed, each with its error, also if the workflow went on.
     pub(crate) errors: BTreeMap<String, String>,
+    /// The fields of the first error item that each node gave, each with its type.
+    #[cfg_attr(test, serde(default))]
+    pub(crate) error_fields: BTreeMap<String, BTreeSet<String>>,
     /// Whether a mock counted a write meanwhile.
     pub(crate) has_written: bool,
     /// Why it was stopped, if it did not end by itself.
@@ -146,9 +150,13 @@ impl Execution {
         self.items.insert(node.to_owned(), counts.collect());
         // A node that goes on after an error may have it only in an item.
         let items = flat.items(outputs).flat_map(|items| flat.items(items));
-        let mut errors = [flat.get(run, "error")]
-            .into_iter()
-            .chain(items.map(|item| flat.get(flat.get(item, "json"), "error")));
+        let mut items = items.map(|item| flat.get(item, "json"));
+        let failed = items.find(|item| flat.get(item, "error").is_object() || flat.get(item, "error").is_string());
+        if let Some(item) = failed {
+            let fields = fields_of(item).map(|(name, value)| format!("{name} ({})", type_of(flat.resolve(value))));
+            self.error_fields.entry(node.to_owned()).or_insert(fields.collect());
+        }
+        let mut errors = [run].into_iter().chain(failed).map(|place| flat.get(place, "error"));
         if let Some(error) = errors.find(|error| error.is_object() || error.is_string()) {
             self.errors.insert(
                 node.to_owned(),
@@ -212,6 +220,17 @@ impl Execution {
             (.., Some(node)) => format!("\"{node}\" still waits"),
             _ => self.status.clone(),
         }
+    }
+}
+
+fn type_of(value: &Value) -> &'static str {
+    match value {
+        Value::Null => "null",
+        Value::Bool(_) => "a boolean",
+        Value::Number(_) => "a number",
+        Value::String(_) => "a text",
+        Value::Array(_) => "a list",
+        Value::Object(_) => "an object",
     }
 }
 

@@ -202,6 +202,14 @@ fn path(mut text: &str) -> (Vec<Step>, Hint) {
     (path, Hint::None)
 }
 
+/// Returns the field that an expression goes on with, behind an item: `body` of `.body.order`.
+pub(crate) fn first_field(text: &str) -> Option<String> {
+    match path(text).0.into_iter().next()? {
+        Step::Field(name) => Some(name),
+        Step::Element => None,
+    }
+}
+
 fn hint(method: &str) -> Hint {
     match method {
         "join" => Hint::Texts,

@@ -80,6 +80,12 @@ impl Node {
         self.0["onError"] == "continueErrorOutput"
     }
 
+    /// Returns whether it has the type, the parameters and the handling of errors that another node has.
+    pub(crate) fn behaves_like(&self, other: &Self) -> bool {
+        let fields = ["type", "parameters", "onError", "retryOnFail"];
+        fields.iter().all(|field| self.0[field] == other.0[field])
+    }
+
     /// Returns whether it calls a workflow that is stored in n8n.
     pub(crate) fn calls_workflow(&self) -> bool {
         let source = self.parameters()["source"].as_str().unwrap_or("database");

@@ -28,6 +28,8 @@ pub(crate) struct NodeRow {
     pub(crate) merges_items: bool,
     /// Whether it may make several items of one.
     pub(crate) splits_items: bool,
+    /// Whether it reads of its input only what its expressions name.
+    pub(crate) reads_by_expression: bool,
     /// Whether it runs the owner's code.
     pub(crate) script: bool,
     /// Whether it sends a request to the URL in its parameters.

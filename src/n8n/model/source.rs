@@ -27,6 +27,39 @@ const N8N_SETTINGS: [&str; 10] = [
     "HOME",
 ];
 
+/// The host of the URLs that are made up for `$env`.
+pub(crate) const VARIABLE_HOST: &str = "env.example.com";
+
+/// A value that the user gives for `$env`.
+#[derive(Clone, Debug)]
+pub(crate) struct Variable {
+    pub(crate) name: String,
+    pub(crate) value: String,
+}
+
+impl std::str::FromStr for Variable {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let is_name = |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        match text.split_once('=').filter(|(name, _)| is_name(name)) {
+            None => Err("write NAME=VALUE, with letters, digits and _ in the name"),
+            Some((name, _)) if is_setting(name) => {
+                Err("that variable sets up n8n or its connections; name one that only the workflow reads")
+            }
+            Some((name, value)) => Ok(Self {
+                name: name.to_owned(),
+                value: value.to_owned(),
+            }),
+        }
+    }
+}
+
+/// Returns whether n8n itself reads a variable. Another value could keep it from starting, or lead its calls past ackdrop.
+fn is_setting(name: &str) -> bool {
+    N8N_SETTINGS.iter().any(|start| name.starts_with(start)) || name.to_ascii_uppercase().ends_with("_PROXY")
+}
+
 /// A workflow file and what its owner says about it.
 #[derive(Clone, Debug)]
 pub struct WorkflowSource {
@@ -85,12 +118,12 @@ impl WorkflowSource {
     pub fn variables(&self) -> BTreeMap<String, String> {
         let mut variables = BTreeMap::new();
         for name in variable_names(&json!(self.graph.nodes)) {
-            // A made-up value for a setting of n8n itself would keep it from starting.
-            if !N8N_SETTINGS.iter().any(|start| name.starts_with(start)) {
+            if !is_setting(&name) {
                 let is_url = ["URL", "HOST", "BASE", "ENDPOINT"]
                     .iter()
                     .any(|word| name.contains(word));
-                variables.insert(name, if is_url { "https://env.example.com" } else { "fake" }.to_owned());
+                let value = is_url.then(|| format!("https://{VARIABLE_HOST}"));
+                variables.insert(name, value.unwrap_or_else(|| "fake".to_owned()));
             }
         }
         for name in variable_names(&json!(self.credentials)) {

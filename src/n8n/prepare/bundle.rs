@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
+use super::items::merge;
 use super::seeds::{NodeRows, Samples};
 use super::server_credentials::ServerCredentials;
 use super::working_copy::WorkingCopy;
@@ -147,6 +148,25 @@ impl Bundle {
             // A later list may name what is done already, so only the first gets rows now.
             if !lists.iter().any(|other| graph.reaches(other, name)) {
                 samples.let_find(guards, name, &is_target);
+            }
+        }
+    }
+
+    /// Takes the event, the seeds and the sample items of the workflow of which this is a repair. Only fields that the original does not
+    /// read are added to them.
+    pub(crate) fn take_inputs_of(&mut self, original: &Self) {
+        let take = |own: &mut Value, theirs: &Value| {
+            let more = std::mem::replace(own, theirs.clone());
+            merge(own, more);
+        };
+        take(&mut self.triggers[0].event, &original.triggers[0].event);
+        for copy in &mut self.copies {
+            let Some(theirs) = original.copies.iter().find(|other| other.workflow == copy.workflow) else {
+                continue;
+            };
+            copy.samples.take_rows_of(&theirs.samples);
+            for (node, item) in &mut copy.stubs {
+                theirs.stubs.get(node).into_iter().for_each(|theirs| take(item, theirs));
             }
         }
     }

@@ -33,5 +33,5 @@ pub(crate) use self::server_credentials::for_added_nodes;
 pub(crate) use self::setup::{SetupEnd, SetupRun};
 #[cfg(test)]
 pub(crate) use self::values::usual_item;
-pub(crate) use self::values::{is_id_word, with_run};
+pub(crate) use self::values::{SAMPLE_HOST, is_id_word, with_long_ids, with_run};
 pub(crate) use self::working_copy::WorkingCopy;

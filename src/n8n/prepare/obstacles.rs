@@ -6,7 +6,8 @@ use super::parameters::{accept_any_value, fix_values, replace_ids};
 use super::working_copy::WorkingCopy;
 use crate::n8n::analysis::is_fork;
 use crate::n8n::model::{
-    Change, ChangeKind, Execution, Graph, Node, NodeTypes, fields_of, is_claim, is_claim_node, is_record, uses_claims,
+    Change, ChangeKind, Execution, Graph, Node, NodeTypes, fields_of, is_claim, is_claim_node, is_record, is_stop,
+    uses_claims,
 };
 
 /// A node that failed in a setup run.
@@ -140,8 +141,9 @@ impl WorkingCopy {
             .or(execution.failed.as_ref())?;
         match self.graph.node(failed)? {
             node if is_claim(node) => None,
-            // It passes on the error of its write.
+            // These pass on the error of their write.
             node if is_record(node) => Some((*self.graph.before(failed).first()?).to_owned()),
+            node if is_stop(node) => Some((*self.graph.upstream(failed).get(1)?).to_owned()),
             _ => Some(failed.clone()),
         }
     }

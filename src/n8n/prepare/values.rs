@@ -9,6 +9,8 @@ use crate::text::{is_uuid, name_words};
 
 /// The address in sample items. It is new in each run, because a guard may know a customer by it.
 const ADDRESS: &str = "ann.{run}@example.com";
+/// The host of the URLs in sample items.
+pub(crate) const SAMPLE_HOST: &str = "files.example.com";
 const UUID: &str = "00000000-0000-4000-8000-000{run}";
 /// The words by which the name of a field says that it identifies something.
 const ID_WORDS: [&str; 9] = [
@@ -31,6 +33,12 @@ pub(crate) fn is_id_word(word: &str) -> bool {
 /// Returns a value with the number of a run in it.
 pub(crate) fn with_run(value: &Value, run_id: &str) -> Value {
     let text = value.to_string().replace(RUN_NUMBER, "{run}").replace("{run}", run_id);
+    serde_json::from_str(&text).unwrap_or_default()
+}
+
+/// Returns an event in which each id that is only the number of its run is a UUID.
+pub(crate) fn with_long_ids(event: &Value) -> Value {
+    let text = event.to_string().replace(":\"{run}\"", &format!(":\"{UUID}\""));
     serde_json::from_str(&text).unwrap_or_default()
 }
 
@@ -147,7 +155,7 @@ fn value_by_name(path: &[Step], must_be_text: bool) -> Value {
     if has("email mail recipient to from") {
         json!(ADDRESS)
     } else if has("url link href website image photo picture file domain endpoint webhook api") {
-        json!("https://files.example.com/{run}")
+        json!(format!("https://{SAMPLE_HOST}/{{run}}"))
     } else if has("row") {
         json!(2)
     } else if words.iter().any(|word| is_id_word(word)) {

@@ -94,7 +94,16 @@ impl Watch {
         trigger: usize,
         limit: Duration,
     ) -> Result<Delivered, N8nError> {
-        let event = with_run(&bundle.triggers[trigger].event, run_id);
+        self.deliver_event(with_run(&bundle.triggers[trigger].event, run_id), trigger, limit)
+            .await
+    }
+
+    pub(crate) async fn deliver_event(
+        &self,
+        event: Value,
+        trigger: usize,
+        limit: Duration,
+    ) -> Result<Delivered, N8nError> {
         let items = if event.is_array() { event } else { json!([event]) };
         let path = format!("/webhook/{}", trigger_path(&self.active.key, trigger));
         self.start(&path, &json!({"items": items}), limit).await

@@ -18,7 +18,7 @@ use crate::drill::verdict::Verdict;
 use crate::n8n::USUAL_VERSION;
 use crate::n8n::analysis::{Case, WorkflowSet};
 use crate::n8n::drill::{History, WorkflowAnalysis, runtime_of};
-use crate::n8n::fix::{Findings, RepairOptions, Store};
+use crate::n8n::fix::{Findings, RepairOptions};
 use crate::n8n::prepare::{Bundle, SetupRun};
 
 #[derive(Deserialize)]
@@ -155,17 +155,13 @@ fn replay_file(name: &str, truth: &Value) -> String {
     let mut findings = Findings::default();
     findings.add(drills.iter().map(|(target, outcome)| (&target.analysis, outcome)));
     if verdict == Verdict::Duplicate && !findings.repeated.is_empty() {
-        match workflows.repair(
-            0,
-            &findings,
-            &RepairOptions {
-                ids: Vec::new(),
-                store: Store::DataTable,
-            },
-        ) {
+        match workflows.repair(0, &findings, &RepairOptions::default()) {
             Ok(repair) => {
                 for step in &repair.steps {
                     writeln!(text, "Repair: {} {}", step.node, step.text).unwrap();
+                }
+                for why in &repair.declined {
+                    writeln!(text, "Declined: {why}").unwrap();
                 }
                 let fixed =
                     workflows.given[0].file_with(&std::fs::read_to_string(&files[0]).unwrap(), &repair.workflow);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use regex::Regex;
 use serde_json::json;
@@ -11,7 +12,7 @@ use super::{CATALOG, digest, workflow_set};
 use crate::drill::tests::replay::{assert_snapshot, names_in, repository};
 use crate::n8n::analysis::{Case, Guards, WorkflowSet, access, is_fork, passes};
 use crate::n8n::drill::Site;
-use crate::n8n::fix::{Findings, RepairOptions, RepeatedWrite, Repetition, Store};
+use crate::n8n::fix::{Findings, ProviderKey, RepairOptions, RepeatedWrite, Repetition, Store};
 use crate::n8n::prepare::{Bundle, ControlUrls, Links, Variant, deployed, objects, tables};
 
 #[test]
@@ -171,10 +172,11 @@ pub(super) fn repairs(workflows: &WorkflowSet, case: &Case, bundle: &Bundle) -> 
                 write: agent.is_none().then(|| write.clone()),
             },
             how,
-            key_header: node
-                .to_string()
-                .contains("stripe")
-                .then(|| "Idempotency-Key".to_owned()),
+            key: node.to_string().contains("stripe").then(|| ProviderKey {
+                header: "Idempotency-Key".to_owned(),
+                life: Duration::from_hours(24),
+            }),
+            decline_field: None,
             mergers: BTreeSet::new(),
         };
         if agent.is_some() {
@@ -199,14 +201,22 @@ pub(super) fn repairs(workflows: &WorkflowSet, case: &Case, bundle: &Bundle) -> 
             continue;
         }
         let ids = id.iter().map(|id| id.parse().unwrap()).collect();
-        let result = match workflows.repair(case.workflow, findings, &RepairOptions { ids, store }) {
+        let result = match workflows.repair(
+            case.workflow,
+            findings,
+            &RepairOptions {
+                ids,
+                store,
+                ..RepairOptions::default()
+            },
+        ) {
             Ok(repair) => {
                 let steps: Vec<_> = repair
                     .steps
                     .iter()
                     .map(|step| format!("{} {}", step.kind, step.node))
                     .collect();
-                let whole = format!("{} {:?} {:?}", repair.workflow, repair.steps, repair.notes);
+                let whole = format!("{} {:?} {:?}", repair.workflow, repair.steps, repair.declined);
                 format!("{} ({})", steps.join(", "), short(&whole))
             }
             Err(error) => format!("{error:?}"),

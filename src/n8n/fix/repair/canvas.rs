@@ -13,7 +13,7 @@ pub(super) const ROW: i64 = 160;
 /// A position on the canvas.
 pub(super) type Point = (i64, i64);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Canvas {
     pub(super) json: Value,
 }
@@ -186,13 +186,11 @@ impl Canvas {
     }
 
     /// Makes room for so many nodes to the right of a point. What is further right moves on, and a sticky note around the point grows.
-    pub(super) fn make_room(&mut self, (x, y): Point, nodes: i64, next: &[String]) {
+    pub(super) fn make_room(&mut self, (x, y): Point, nodes: i64, next: &[&str]) {
         let width = nodes * STEP;
         let is_in_the_way = |node: &Value| {
             let (own_x, own_y) = position(node);
-            let is_near = (own_y - y).abs() < ROW
-                || short_kind(node) == "stickyNote"
-                || next.iter().any(|next| next == name(node));
+            let is_near = (own_y - y).abs() < ROW || short_kind(node) == "stickyNote" || next.contains(&name(node));
             is_near && own_x > x && own_x < x + width + STEP
         };
         let is_needed = self.nodes().any(is_in_the_way);

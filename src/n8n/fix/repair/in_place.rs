@@ -5,90 +5,36 @@ use serde_json::{Value, json};
 use super::canvas::{elements, field};
 use super::canvas::{name, service};
 use super::event_id::EventId;
+use super::expressions::literal;
 use crate::n8n::analysis::paths_in;
-use crate::n8n::model::{FieldReference, Graph, field_references, list, text};
+use crate::n8n::model::{FieldReference, Graph, field_references, text};
 
-/// Returns the node with a key in this header, or nothing if it cannot send one.
-pub(super) fn with_key(node: &Value, header: &str, key: &str) -> Option<Value> {
-    let mut node = match service(node) {
-        "stripe" => stripe_request(node)?,
-        "httpRequest" if node["typeVersion"].as_f64() >= Some(3.0) => node.clone(),
-        _ => return None,
-    };
-    let parameters = &mut node["parameters"];
-    let sends_headers = parameters["sendHeaders"] == true;
-    if sends_headers && parameters["specifyHeaders"] == "json" {
+/// The JavaScript for what a key is made of if it must hold only for the retries of one execution.
+pub(super) const KEY_OF_EXECUTION: &str = "[$workflow.id, $execution.id, $runIndex, $itemIndex].join('/')";
+/// The same for a write with a claim, which gives each item its job, its position and the number of its attempt.
+pub(super) const KEY_OF_CLAIM: &str = "$input.item.index";
+
+/// Returns the node with a key in this header, or nothing if it cannot send one. The key is a hash in the form of a UUID, which fits
+/// every provider.
+pub(super) fn with_key(node: &Value, header: &str, prefix: &str, source: &str) -> Option<Value> {
+    let sends_headers = node["parameters"]["sendHeaders"] == true;
+    let has_json_headers = sends_headers && node["parameters"]["specifyHeaders"] == "json";
+    if service(node) != "httpRequest" || node["typeVersion"].as_f64() < Some(3.0) || has_json_headers {
         return None;
     }
+    // An item without a job gets no key, and not that of all such items.
+    let key = format!(
+        "={{{{ [{source}].filter(text => typeof text === 'string').map(text => ({} + text).hash('sha256')\
+         .replace(/^(.{{8}})(.{{4}})(.{{3}})(.{{3}})(.{{12}}).*/, '$1-$2-4$3-8$4-$5'))[0] }}}}",
+        literal(prefix)
+    );
+    let mut node = node.clone();
+    let parameters = &mut node["parameters"];
     (parameters["sendHeaders"], parameters["specifyHeaders"]) = (json!(true), json!("keypair"));
     let headers = elements(field(&mut parameters["headerParameters"], "parameters"));
     headers.retain(|own| sends_headers && !text(&own["name"]).eq_ignore_ascii_case(header));
-    headers.push(json!({"name": header, "value": format!("={{{{ {key} }}}}")}));
+    headers.push(json!({"name": header, "value": key}));
     Some(node)
-}
-
-/// Returns the HTTP Request that makes the call of a Stripe node, which cannot send a key.
-fn stripe_request(node: &Value) -> Option<Value> {
-    let parameters = &node["parameters"];
-    let own = |name: &str| parameters.get(name).cloned().unwrap_or(json!(""));
-    let (path, mut fields) = match (parameters["resource"].as_str()?, parameters["operation"].as_str()?) {
-        ("charge", "create") => {
-            // The node sends the currency in lower case, and Stripe takes both.
-            let currency = own("currency")
-                .as_str()
-                .filter(|text| !text.starts_with('='))
-                .map(str::to_lowercase);
-            let fields = [
-                ("customer", own("customerId")),
-                ("currency", currency.map_or_else(|| own("currency"), Value::from)),
-                ("amount", parameters.get("amount").cloned().unwrap_or(json!(0))),
-                ("source", own("source")),
-            ];
-            ("charges", fields.map(|(name, value)| (name.to_owned(), value)).to_vec())
-        }
-        ("customer", "create") => ("customers", vec![("name".to_owned(), own("name"))]),
-        _ => return None,
-    };
-    for (name, value) in parameters["additionalFields"].as_object().into_iter().flatten() {
-        flatten(name, value, &mut fields)?;
-    }
-    let fields: Value = fields
-        .iter()
-        .map(|(name, value)| json!({"name": name, "value": value}))
-        .collect();
-    let mut request = node.clone();
-    (request["type"], request["typeVersion"]) = (json!("n8n-nodes-base.httpRequest"), json!(4.2));
-    request["parameters"] = json!({
-        "method": "POST", "url": format!("https://api.stripe.com/v1/{path}"),
-        "authentication": "predefinedCredentialType", "nodeCredentialType": "stripeApi",
-        "sendBody": true, "contentType": "form-urlencoded", "bodyParameters": {"parameters": fields}, "options": {},
-    });
-    Some(request)
-}
-
-/// Adds the form fields for one of the Stripe node's additional fields. Fails if a name is computed.
-fn flatten(name: &str, value: &Value, fields: &mut Vec<(String, Value)>) -> Option<()> {
-    let Some(parts) = value.as_object() else {
-        fields.push((name.to_owned(), value.clone()));
-        return Some(());
-    };
-    for (part, value) in parts {
-        match part.as_str() {
-            "metadataProperties" => {
-                for pair in list(value) {
-                    let key = Some(text(&pair["key"])).filter(|key| !key.contains("{{"))?;
-                    fields.push((
-                        format!("{name}[{key}]"),
-                        pair.get("value").cloned().unwrap_or(json!("")),
-                    ));
-                }
-            }
-            "shippingProperties" => flatten(name, value.get(0)?, fields)?,
-            "details" => flatten(name, value, fields)?,
-            part => flatten(&format!("{name}[{part}]"), value, fields)?,
-        }
-    }
-    Some(())
 }
 
 /// Returns the node as an upsert, with the column that it matches: the one whose whole value is the field of the event's id.

@@ -1,141 +1,153 @@
 //! What all claims of a workflow share: the sub-workflow that keeps them, the sweeper, and the note for the owner.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 
-use super::canvas::{self, Canvas, Point, STEP, elements, field, node};
-use super::canvas::{name, short_kind};
-use super::claim::equals;
-use super::expressions::reference;
-use super::tables::{FIND, KEPT_DAYS, Store};
-use crate::n8n::model::{AGE_LIMIT_MINUTES, FIELD, Graph, Node, list};
+use super::canvas::{Canvas, Point, STEP, elements, field, name, node, short_kind};
+use super::expressions::{literal, reference};
+use super::parameters::{call, equals, stop, switch};
+use super::tables::{ClaimTable, FIND, FIND_TABLE};
+use crate::n8n::model::{AGE_LIMIT_MINUTES, FIELD, Graph, Node, list, uses_claims};
 
 pub(super) const ROW: i64 = 192;
-const SWEEP_MINUTES: u32 = 15;
 /// The height of the note's text above the nodes.
-const TEXT_HEIGHT: i64 = 192;
+const TEXT_HEIGHT: i64 = 224;
+const SCRIPTS: &str = include_str!("scripts.js");
+
+/// The time between two scheduled sweeps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct SweepInterval {
+    count: u64,
+    unit: &'static str,
+    pub(crate) length: Duration,
+}
+
+impl SweepInterval {
+    /// Fails if n8n's Schedule Trigger has no rule for this time.
+    pub(crate) fn new(length: Duration) -> Result<Self, &'static str> {
+        let units = [("minutes", 60, 59), ("hours", 3600, 23), ("days", 86_400, 31)];
+        let mut fitting = units.into_iter().filter_map(|(unit, seconds, most)| {
+            let count = length.as_secs() / seconds;
+            let fits = (1..=most).contains(&count) && Duration::from_secs(count * seconds) == length;
+            fits.then_some(Self { count, unit, length })
+        });
+        fitting
+            .next()
+            .ok_or("write 1 to 59 minutes, 1 to 23 hours or 1 to 31 days, such as 30m, 6h or 1d")
+    }
+
+    fn trigger(self) -> Value {
+        let rule = json!({"field": self.unit, format!("{}Interval", self.unit): self.count});
+        node(
+            "Sweep claims",
+            "scheduleTrigger",
+            1.2,
+            &json!({"rule": {"interval": [rule]}}),
+        )
+    }
+}
 
 /// Adds the nodes below the owner's.
-pub(super) fn add(canvas: &mut Canvas, store: &Store, table: &str) {
+pub(super) fn add(canvas: &mut Canvas, table: &ClaimTable, interval: SweepInterval) {
     let (left, bottom) = canvas.corner();
     let top = bottom + ROW;
     let at = |column: i64, row: i64| (left + 48 + column * STEP, top + TEXT_HEIGHT + row * ROW);
     let (calls, output) = entry(canvas, at(0, 0));
-    let [step, list, decide, join, reply] = [
-        "Claim or record?",
-        "List jobs",
-        "Decide outcome",
-        "Join calls and rows",
-        "Reply to caller",
-    ]
-    .map(|name| canvas.free_name(name));
-    let (nodes, find) = (
-        store.nodes(table, &reference(&step), &reference(&list)),
-        canvas.free_name(FIND),
-    );
-    let own = canvas.free_name(name(&nodes.own));
+    let [plan, find, tables] = ["Plan updates", FIND, FIND_TABLE].map(|name| canvas.free_name(name));
+    let nodes = table.nodes(&reference(&plan), &reference(&tables));
     let script = |name: &str, function: &str| {
-        let text = [
-            ("{calls}", &step),
-            ("{list}", &list),
-            ("{find}", &find),
-            ("{own}", &own),
-        ]
-        .into_iter()
-        .fold(body_of(function), |text, (place, name)| {
-            text.replace(&format!("$('{place}')"), &reference(name))
-        });
-        node(name, "code", 2.0, &json!({"jsCode": text}))
+        let code = script_of(function).replace("$('{calls}').all(0)", &format!("$('{{calls}}').all({output})"));
+        let code = [("{calls}", &calls), ("{plan}", &plan), ("{find}", &find)]
+            .into_iter()
+            .fold(code, |code, (place, name)| {
+                code.replace(&format!("$('{place}')"), &reference(name))
+            });
+        node(name, "code", 2.0, &json!({"jsCode": code}))
     };
-    let is_claim = json!({"conditions": is_claim(), "options": {}});
-    canvas.add(node(&step, "if", 2.2, &is_claim), at(1, 1));
-    canvas.connect(&calls, output, &step, 0);
+    let fork = switch("Stuck, job or sweep?", "$json.next", &["stuck", "job", "sweep"]);
+    let first = [interval.trigger()].into_iter().chain(nodes.open);
+    let first = add_row(canvas, first.chain([script(&plan, "plan"), fork]), at(0, 2));
+    let (fork, column) = (&first[first.len() - 1], columns(&first));
+    canvas.connect(&calls, output, &first[1], 0);
 
-    let claim = [nodes.create.clone(), script(&list, "listJobs")]
-        .into_iter()
-        .chain(nodes.claim);
-    let record = [nodes.own, script(&decide, "decideOutcome"), nodes.save];
-    let claim = add_row(canvas, claim, at(2, 1));
-    let end = 2 + i64::try_from(claim.len()).unwrap_or_default();
-    let rows = [claim, add_row(canvas, record, at(end - 3, 2))];
-    // n8n pairs the reply's items with the caller's by way of the first input.
-    canvas.add(node(&join, "merge", 3.0, &json!({})), at(end, 0));
-    canvas.add(script(&reply, "reply"), at(end + 1, 0));
-    canvas.connect(&calls, output, &join, 0);
-    canvas.connect(&join, 0, &reply, 0);
-    for (output, row) in rows.iter().enumerate() {
-        canvas.connect(&step, output, &row[0], 0);
-        canvas.connect(&row[row.len() - 1], 0, &join, 1);
-    }
-
-    let schedule = json!({"rule": {"interval": [{"field": "minutes", "minutesInterval": SWEEP_MINUTES}]}});
+    // It stands above the others and so runs first, because the caller gets the items of the last node.
+    let mut start = call("Start a sweep", &[("step", literal("sweep"))], "null");
+    start["parameters"]["options"]["waitForSubWorkflow"] = json!(false);
     let message = format!(
         "=Please review: {{{{ $input.all().map(row => row.json.job).join('; ') }}}}. Look at the service whether each took effect. \
-         In the table {table}, set its state to done if it did, and to retry if not. Then send the event again, or wait for the schedule."
+         In the table {}, set its state to done if it did, and to retry if not. Then send the event again, or wait for the schedule.",
+        table.name
     );
-    let sweeper = [node("Sweep claims", "scheduleTrigger", 1.2, &schedule), nodes.create]
-        .into_iter()
-        .chain(nodes.sweep);
-    add_row(
-        canvas,
-        sweeper.chain([node(
-            "Ask for review",
-            "stopAndError",
-            1.0,
-            &json!({"errorMessage": message}),
-        )]),
-        at(0, 3),
-    );
+    let sweep = nodes.sweep.into_iter().chain([stop("Ask for review", &message)]);
+    let rows = [
+        add_row(canvas, [start], at(column, 1)),
+        add_row(canvas, nodes.update, at(column, 2)),
+        add_row(canvas, sweep, at(column, 3)),
+    ];
+    for (output, row) in rows.iter().enumerate() {
+        canvas.connect(fork, output, &row[0], 0);
+    }
+    let end = column + columns(&rows[1]);
+    let last = [
+        node("Join calls and rows", "merge", 3.0, &json!({})),
+        script("Reply to caller", "reply"),
+    ];
+    let last = add_row(canvas, last, at(end, 0));
+    // n8n pairs the reply's items with the caller's by way of the first input.
+    canvas.connect(&calls, output, &last[0], 0);
+    canvas.connect(&rows[1][rows[1].len() - 1], 0, &last[0], 1);
 
-    let note = json!({"content": note(store, table), "width": (end + 2) * STEP + 32, "height": TEXT_HEIGHT + 4 * ROW, "color": 7});
+    let note =
+        json!({"content": note(table), "width": (end + 2) * STEP + 32, "height": TEXT_HEIGHT + 4 * ROW, "color": 7});
     canvas.add(
         node(&canvas.free_name("About claims"), "stickyNote", 1.0, &note),
         (left, top),
     );
 }
 
-fn is_claim() -> Value {
-    equals(&format!("$json.{FIELD}.step"), "claim")
+fn columns(row: &[String]) -> i64 {
+    i64::try_from(row.len()).unwrap_or_default()
 }
 
-/// Lets the claim logic look for earlier calls of a tool. Returns the node and output that give it its calls, and a place behind them.
-pub(super) fn prepare_for_tools(canvas: &mut Canvas) -> Option<(String, usize, Point)> {
+/// Returns whether a workflow has the claim logic of e21226d9, with which today's claims do not work.
+pub(super) fn is_outdated(graph: &Graph) -> bool {
+    graph.nodes.iter().any(uses_claims) && !graph.nodes.iter().any(|node| node.mentions("stuckMinutes"))
+}
+
+/// Returns the node and output that give the claim logic its calls, and a place behind them.
+pub(super) fn source_of_calls(canvas: &Canvas) -> Option<(String, usize, Point)> {
     let graph = Graph::new("", &canvas.json);
-    let left = |conditions: &Value| conditions["conditions"][0]["leftValue"].clone();
-    let is_step = |node: &&Node| left(&node.parameters()["conditions"]) == left(&is_claim());
-    let step = name(graph.nodes.iter().find(is_step)?);
-    let next = |node: &str| graph.node(graph.outputs(node).first()?.first()?);
-    let create = next(step)?;
-    let list = next(name(create))?;
-    if short_kind(list) == "code" {
-        let (store, table) = Store::of(create);
-        let mut earlier = store.nodes(&table, &reference(step), "").earlier_calls;
-        let (own, (x, y)) = (canvas.free_name(name(&earlier)), canvas.position(name(list)));
-        earlier["name"] = json!(own);
-        canvas.add(earlier, (x - STEP / 2, y + ROW));
-        canvas.redirect(name(list), &own, |_, _| true);
-        canvas.connect(&own, 0, name(list), 0);
-    }
-    let source = *graph.before(step).first()?;
-    let output = graph.outputs(source).iter().position(|nodes| nodes.contains(&step))?;
-    let (x, y) = canvas.position(step);
-    Some((
-        source.to_owned(),
-        output,
-        canvas.place_below((x, y - ROW - canvas::ROW)),
-    ))
+    let leads_to_table = |next: &Vec<&str>| graph.nodes_named(next.iter().copied()).any(uses_claims);
+    let is_join = |node: &Node| node.is("merge") && graph.nodes_named(graph.before(node.name())).any(uses_claims);
+    let join = graph.nodes.iter().find(|node| is_join(node))?;
+    let source = graph
+        .nodes_named(graph.before(join.name()))
+        .find(|node| !uses_claims(node))?;
+    let output = graph.outputs(source.name()).iter().position(leads_to_table)?;
+    let create = graph.successors(source.name()).find(|node| uses_claims(node))?;
+    let (x, y) = canvas.position(create.name());
+    Some((source.name().to_owned(), output, canvas.place_below((x, y - 3 * ROW))))
 }
 
-/// Returns the body of a function of `scripts.js`, without its types.
-fn body_of(function: &str) -> String {
-    let lines = include_str!("scripts.js")
-        .lines()
-        .skip_while(|line| !line.starts_with(&format!("export function {function}(")));
-    let lines = lines
-        .skip(1)
-        .take_while(|line| *line != "}")
-        .filter(|line| !line.contains("/** @type"));
-    lines
-        .flat_map(|line| [line.get(2..).unwrap_or_default(), "\n"])
+/// Returns the lines of a function of `scripts.js`, without its types.
+fn lines_of(start: &str) -> Vec<&'static str> {
+    let lines = SCRIPTS.lines().skip_while(|line| !line.starts_with(start));
+    let lines = lines.take_while(|line| *line != "}");
+    lines.filter(|line| !line.contains("/** @type")).collect()
+}
+
+/// Returns the body of an exported function of `scripts.js`, behind the functions that it needs. Those follow it in the file.
+fn script_of(function: &str) -> String {
+    let start = format!("export function {function}(");
+    let behind = SCRIPTS.lines().skip_while(|line| !line.starts_with(&start)).skip(1);
+    let helpers = behind
+        .take_while(|line| !line.starts_with("export "))
+        .filter(|line| line.starts_with("function "));
+    let helpers = helpers.map(|start| lines_of(start).join("\n") + "\n}\n\n");
+    let body = lines_of(&start).into_iter().skip(1);
+    helpers
+        .chain(body.map(|line| line.get(2..).unwrap_or_default().to_owned() + "\n"))
         .collect()
 }
 
@@ -207,22 +219,19 @@ pub(super) fn declare(canvas: &mut Canvas, input: &str, kind: &str) {
     });
 }
 
-fn note(store: &Store, table: &str) -> String {
-    let place = match store {
-        Store::DataTable => "Data Table",
-        Store::Postgres(_) => "PostgreSQL table",
-    };
+fn note(table: &ClaimTable) -> String {
     format!(
         "## Claims: each write happens once\n\
-         Added by `ackdrop fix`. Before a write, **Claim …** takes its job in the {place} `{table}`. After it, **Record …** marks the job \
-         `done`, or `review` if the write failed and may have taken effect. A repeated event gets the stored result. Jobs are kept for \
-         {KEPT_DAYS} days.\n\n\
-         **Sweep claims** moves a job that is still `pending` after {AGE_LIMIT_MINUTES} minutes to `review`, and fails with the list of jobs \
-         to review. Set an error workflow, so that a person is told. Nothing is resent by itself. \
-         A copy of this workflow for other events needs a table of its own.\n\n\
+         Added by `ackdrop fix`. Before a write, **Claim …** takes its job in {}. After it, **Record …** marks the job `done`, `retry` if \
+         the service refused it, or `review` if it may have taken effect. A repeated event gets the stored result. Jobs are kept for {} \
+         days.\n\n\
+         A sweep moves a job that is unfinished after {AGE_LIMIT_MINUTES} minutes to `review`, and fails with the list of such jobs. Any \
+         later event starts one, and so does **Sweep claims**. Set an error workflow, so that a person is told. A sweep resends nothing.\n\n\
          **To resume a job in review**\n\
          1. Look at the service whether the write took effect.\n\
-         2. Set the row's `state` to `done` if it did, and to `retry` if not. Items that have a result are not written again.\n\
-         3. Send the event again, or wait for the schedule."
+         2. In each row of the job, set `state` to `done` if it did, and to `retry` if not. Items that have a result are not written again.\n\
+         3. Send the event again, or wait for the schedule.",
+        table.title(),
+        table.kept_days
     )
 }

@@ -1,10 +1,11 @@
 //! Patches the owner's workflow so that the writes which a drill saw twice happen once. Nothing here runs n8n.
 //!
-//! `planner` chooses the repair for each write. `event_id` finds what names an event, unless there is a `given_id`. `in_place` adds a key
-//! or an upsert, and `retries` removes blind retries. `claim` puts three nodes beside a write, and `logic` adds what they share, with the
-//! nodes of `tables`. `tools` moves the write of a model's tool to where it can have a claim, after `old_http_tool` has translated n8n's first kind. All edit the file through `canvas` and
-//! `expressions`.
+//! `planner` chooses the repair for each write, and `assembly` puts them into the file. `event_id` finds what names an event, unless there is a `given_id`. `in_place` adds a key
+//! or an upsert. `claim` puts nodes beside a write, which store its `read_fields` and give the webhook its `response`. `logic` adds what
+//! they share, with the nodes of `tables`. `tools` moves the write of a model's tool to where it can have a claim, after `old_http_tool`
+//! has translated n8n's first kind. All edit the file through `canvas`, `parameters` and `expressions`.
 
+mod assembly;
 mod canvas;
 mod claim;
 mod event_id;
@@ -13,18 +14,24 @@ mod given_id;
 mod in_place;
 mod logic;
 mod old_http_tool;
+mod parameters;
 mod planner;
-mod retries;
+mod read_fields;
+mod response;
 mod tables;
+#[cfg(test)]
+mod tests;
 mod tools;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use serde_json::Value;
 
 pub(crate) use self::event_id::UnclearId;
 pub(crate) use self::given_id::GivenId;
-pub(crate) use self::tables::Store;
+pub(crate) use self::logic::SweepInterval;
+pub(crate) use self::tables::{ClaimTable, Store};
 use crate::n8n::drill::Site;
 
 /// What the drills of a workflow have found so far.
@@ -42,10 +49,19 @@ pub(crate) struct Findings {
 pub(crate) struct RepeatedWrite {
     pub(crate) site: Site,
     pub(crate) how: Repetition,
-    /// The header in which its provider enforces a key.
-    pub(crate) key_header: Option<String>,
+    pub(crate) key: Option<ProviderKey>,
+    /// The field and the value by which a response without an error says that its payment was declined.
+    pub(crate) decline_field: Option<[String; 2]>,
     /// The nodes that made one item of several.
     pub(crate) mergers: BTreeSet<String>,
+}
+
+/// The idempotency key that a provider enforces.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ProviderKey {
+    pub(crate) header: String,
+    /// How long the provider keeps it.
+    pub(crate) life: Duration,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,15 +85,44 @@ pub(crate) enum Repetition {
 pub(crate) struct RepairOptions {
     pub(crate) ids: Vec<GivenId>,
     pub(crate) store: Store,
+    pub(crate) sweep_interval: SweepInterval,
+    /// Whether a node whose failure loses work unnoticed gets a claim, too.
+    pub(crate) reviews_failures: bool,
+}
+
+#[cfg(test)]
+impl Default for RepairOptions {
+    fn default() -> Self {
+        Self {
+            ids: Vec::new(),
+            store: Store::DataTable,
+            sweep_interval: SweepInterval::new(Duration::from_hours(24)).unwrap(),
+            reviews_failures: false,
+        }
+    }
 }
 
 /// A patched workflow.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Repair {
     pub(crate) workflow: Value,
     pub(crate) steps: Vec<RepairStep>,
+    /// What these steps change in the owner's nodes besides.
+    pub(crate) other_changes: Vec<String>,
+    /// Why a duplicate gets no repair, and what its owner can do.
+    pub(crate) declined: Vec<String>,
     /// What the owner must do besides.
     pub(crate) notes: Vec<String>,
+    pub(crate) claims: Option<AddedClaims>,
+}
+
+/// What the claims of a repair need.
+#[derive(Debug)]
+pub(crate) struct AddedClaims {
+    /// Their table and the time between its sweeps, unless the workflow had claims before.
+    pub(crate) logic: Option<(ClaimTable, Duration)>,
+    /// Each claimed write, with the fields of its result that are stored, or `None` for all.
+    pub(crate) stored: Vec<(String, Option<BTreeSet<String>>)>,
 }
 
 /// What was done about one node.

@@ -1,39 +1,33 @@
 //! Chooses the smallest repair for each write.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use serde_json::json;
 use twox_hash::XxHash3_128;
 
-use super::canvas::Canvas;
-use super::canvas::{name, service, typed};
+use super::assembly::Assembly;
+use super::canvas::{Canvas, name, typed};
 use super::claim::{Claim, HOLD_MINUTES, Jobs};
 use super::event_id::{self, EventId, EventIds};
-use super::expressions::literal;
+use super::expressions::reference;
 use super::given_id::{self, GivenId};
-use super::tools::{self, MovedTool};
-use super::{
-    Findings, Repair, RepairError, RepairOptions, RepairStep, RepeatedWrite, Repetition, Site, UnclearId, in_place,
-    logic, retries,
-};
+use super::in_place::{self, KEY_OF_CLAIM, KEY_OF_EXECUTION};
+use super::response::still_waits;
+use super::tools::MovedTool;
+use super::{Findings, ProviderKey, Repair, RepairError, RepairOptions, RepeatedWrite, Repetition, Site, UnclearId};
+use crate::drill::wording::{in_quotes, time_span};
 use crate::n8n::analysis::{Guards, WorkflowSet, access, is_fork};
-use crate::n8n::model::{Node, TABLE_PREFIX, TriggerKind, is_claim_node, is_route, uses_claims};
+use crate::n8n::model::{Node, TriggerKind, is_claim_node, is_route, longest_interval};
 use crate::terminal::printable;
 
 struct Planner<'p> {
     workflows: &'p WorkflowSet,
     workflow: usize,
     guards: Guards<'p>,
-    options: &'p RepairOptions,
     /// The id that the user has given for each trigger.
     given: BTreeMap<&'p str, &'p GivenId>,
-    canvas: Canvas,
-    /// What sets its keys and its table apart from those of other workflows.
-    tag: String,
-    claims: Vec<Claim>,
-    tools: Vec<MovedTool>,
-    steps: Vec<RepairStep>,
-    notes: Vec<String>,
+    plan: Assembly,
 }
 
 impl WorkflowSet {
@@ -65,16 +59,14 @@ impl WorkflowSet {
             workflows: self,
             workflow,
             guards,
-            options,
             given: given_id::by_trigger(self, guards, repeated, &options.ids)?,
-            canvas: Canvas {
-                json: (*graph.original).clone(),
+            plan: Assembly {
+                canvas: Canvas {
+                    json: (*graph.original).clone(),
+                },
+                tag: format!("{:032x}", XxHash3_128::oneshot(identity.to_string().as_bytes()))[..10].to_owned(),
+                ..Assembly::default()
             },
-            tag: format!("{:032x}", XxHash3_128::oneshot(identity.to_string().as_bytes()))[..10].to_owned(),
-            claims: Vec::new(),
-            tools: Vec::new(),
-            steps: Vec::new(),
-            notes: Vec::new(),
         };
         let (mut seen, mut unclear) = (Vec::new(), Vec::new());
         for one in repeated {
@@ -92,8 +84,10 @@ impl WorkflowSet {
         if !unclear.is_empty() {
             return Err(asking_for(unclear, !options.ids.is_empty()));
         }
-        silent.iter().for_each(|node| planner.review_failures(node));
-        planner.finish()
+        if options.reviews_failures {
+            silent.iter().for_each(|node| planner.review_failures(node));
+        }
+        planner.plan.finish(graph, options)
     }
 }
 
@@ -108,69 +102,101 @@ fn asking_for(mut unclear: Vec<UnclearId>, has_others: bool) -> RepairError {
 }
 
 impl Planner<'_> {
-    fn step(&mut self, node: &str, kind: &'static str, text: String) {
-        self.steps.push(RepairStep {
-            node: node.to_owned(),
-            kind,
-            text,
-        });
-    }
-
     /// Chooses the repair for all duplicates of one write.
     fn repair(&mut self, all: &[&RepeatedWrite], needs_claim: bool) -> Result<(), Vec<UnclearId>> {
         let Site { node, write, .. } = &all[0].site;
-        let (ids, merger) = (self.ids(all.iter().map(|one| &one.site)), self.merger(all));
-        let has = |is: &dyn Fn(&Repetition) -> bool| all.iter().any(|one| is(&one.how));
-        let has_other = has(&|how| matches!(how, Repetition::Sweeper(_) | Repetition::Resend(_)));
-        let is_own = write.as_ref() == Some(node) && !needs_claim && !has_other && merger.is_none();
-        if let Some(ids) = ids.as_ref().ok().filter(|_| is_own)
-            && (self.add_key(node, all[0].key_header.as_deref(), ids) || self.upsert(node, ids))
-        {
+        if let Some(why) = all.iter().find_map(|one| one.obstacle()) {
+            self.plan.decline(node, &why);
             return Ok(());
         }
-        let mut has_resend = false;
+        let (ids, merger) = (self.ids(all.iter().map(|one| &one.site)), self.merger(all));
+        let has_sweeper = all.iter().any(|one| matches!(one.how, Repetition::Sweeper(_)));
+        let runs_again = has_sweeper || all.iter().any(|one| one.how == Repetition::SecondRun);
+        let is_own = write.as_ref() == Some(node) && !has_sweeper;
+        let may_upsert = is_own && !needs_claim && merger.is_none();
+        if ids.as_ref().is_ok_and(|ids| may_upsert && self.upsert(node, ids)) {
+            return Ok(());
+        }
         for one in all {
             if let Repetition::Tool(tool) = &one.how {
                 self.claim_calls(tool);
             }
-            let text = match (&one.how, write) {
-                (Repetition::Retry(retrying), _) => {
-                    retries::turn_off(&mut self.canvas, retrying).map(|text| (retrying, text))
-                }
-                (Repetition::Loop, Some(write)) => {
-                    retries::cut_loop(&mut self.canvas, self.guards, write).map(|text| (write, text))
-                }
-                // Only its claim tells a person about an item that is not sent again.
-                (Repetition::Resend(other), Some(write)) if !has_resend && merger.is_none() => {
-                    let text = retries::check_before_resend(&mut self.canvas, write, other);
-                    has_resend = text.is_some();
-                    text.map(|text| (write, text))
-                }
-                _ => None,
-            };
-            text.into_iter()
-                .for_each(|(node, text)| self.step(node, "no-retry", text));
         }
-        let runs_again = has_resend || has(&|how| matches!(how, Repetition::SecondRun | Repetition::Sweeper(_)));
-        match (ids, merger) {
-            (_, Some(merger)) if runs_again => self.notes.push(format!(
-                "\"{}\" gets no claim, because \"{}\" makes one item of several rows, and a claim on one row would swallow the others. \
-                 Write each row by itself, or mark the rows first.",
-                printable(node),
-                printable(merger)
-            )),
-            (Ok(ids), None) if runs_again || needs_claim => self.claim(node, node, ids, has_resend),
-            (Err(unclear), None) if runs_again => return Err(unclear),
-            _ => {}
+        let ids = match (ids, merger) {
+            (_, Some(merger)) if runs_again => {
+                let why = format!(
+                    "{} makes one item of several rows, and a claim on one row would swallow the others. \
+                     Write each row by itself, or mark the rows first",
+                    in_quotes(merger)
+                );
+                self.plan.decline(node, &why);
+                return Ok(());
+            }
+            (Ok(ids), None) if runs_again || needs_claim => Ok(Some(ids)),
+            (Err(unclear), None) if runs_again => Err(unclear),
+            _ => Ok(None),
+        };
+        let key = all.iter().find_map(|one| one.key.as_ref());
+        let needs_id = !matches!(ids, Ok(None));
+        let key = key.filter(|key| is_own && self.add_key(node, key, needs_id));
+        if key.is_none() && !self.turn_off_retries(all, needs_id) {
+            return Ok(());
+        }
+        if let Some(ids) = ids? {
+            self.claim(all, node, ids, key);
         }
         for one in all {
-            if let Repetition::Sweeper(sweeper) = &one.how {
-                let ids = self.ids([sweeper].into_iter());
-                ids.into_iter()
-                    .for_each(|ids| self.claim(&sweeper.node, node, ids, false));
+            if let Repetition::Sweeper(sweeper) = &one.how
+                && let Ok(ids) = self.ids([sweeper].into_iter())
+            {
+                self.turn_off_retry(&sweeper.node);
+                self.claim(all, &sweeper.node, ids, None);
             }
         }
         Ok(())
+    }
+
+    /// Turns Retry On Fail off where it repeats a write, or would do so behind its claim. Returns false and declines the repair if a
+    /// refused write would then never be made.
+    fn turn_off_retries(&mut self, all: &[&RepeatedWrite], gets_claim: bool) -> bool {
+        let (graph, write) = (self.guards.graph, all[0].site.node.as_str());
+        let mut nodes = BTreeSet::new();
+        for one in all {
+            if let Repetition::Retry(node) = &one.how {
+                nodes.insert(node.as_str());
+            }
+        }
+        nodes.extend((gets_claim && graph.get(write).retries()).then_some(write));
+        let is_only_retry = |node: &&str| !all.iter().all(|one| self.comes_again(one, graph.get(node)));
+        if let Some(node) = nodes.iter().copied().find(is_only_retry) {
+            let why = format!(
+                "only Retry On Fail of {} makes up for a refusal such as a 429, and it also repeats a write whose response is lost. \
+                 If a failed execution is better for you than a duplicate, turn it off and run this command again",
+                in_quotes(node)
+            );
+            self.plan.decline(write, &why);
+            return false;
+        }
+        nodes.into_iter().for_each(|node| self.turn_off_retry(node));
+        true
+    }
+
+    /// Returns whether a job is started again after a node has failed: by its sender, or by a schedule that finds it unfinished.
+    fn comes_again(&self, RepeatedWrite { site, .. }: &RepeatedWrite, node: &Node) -> bool {
+        let (graph, trigger) = (self.guards.graph, self.guards.graph.get(&site.trigger));
+        match self.workflows.trigger_kind(trigger) {
+            kind @ TriggerKind::Schedule => event_id::list_of_events(self.guards, (&site.trigger, kind), &site.node)
+                .is_some_and(|list| self.guards.reads_state(list)),
+            _ => still_waits(graph, trigger, &site.node) && !node.continues_on_error(),
+        }
+    }
+
+    fn turn_off_retry(&mut self, name: &str) {
+        if self.plan.canvas.node(name)["retryOnFail"] == true {
+            self.plan.canvas.edit(name, |node| node["retryOnFail"] = json!(false));
+            let text = "has Retry On Fail off, so a refused write waits until its event comes again";
+            self.plan.step(name, "no-retry", text.to_owned());
+        }
     }
 
     /// Returns the node that makes one item of the several events which an execution brings to a write, unless the user's id is for them all.
@@ -226,46 +252,20 @@ impl Planner<'_> {
             .any(|node| node.row().splits_items || access(self.guards.types, node).reads)
     }
 
-    fn add_key(&mut self, write: &str, header: Option<&str>, ids: &EventIds) -> bool {
-        // The position of a row's items changes as other rows are done.
-        let place = match ids.are_per_item() {
-            true if self.may_fan_out(ids, write) => return false,
-            true => "",
-            false => " + `:${$runIndex}:${$itemIndex}`",
+    /// Lets a write send a key, if it can. A key alone holds only for the retries of one execution: any later repeat may come after the
+    /// key's life, or be a new attempt after a decline.
+    fn add_key(&mut self, write: &str, ProviderKey { header, .. }: &ProviderKey, has_claim: bool) -> bool {
+        let (source, what) = match has_claim {
+            true => (KEY_OF_CLAIM, "changes only after a refusal, so a retry is safe"),
+            false => (KEY_OF_EXECUTION, "is the same for all tries of Retry On Fail"),
         };
-        let place = ids
-            .scope()
-            .map_or_else(String::new, |scope| format!(" + ':' + encodeURIComponent({scope})"))
-            + place;
-        let node: String = write.chars().filter(char::is_ascii_alphanumeric).take(30).collect();
-        let number = self
-            .guards
-            .graph
-            .names()
-            .position(|own| own == write)
-            .unwrap_or_default();
-        // An event without its id gets no key, and not that of all such events.
-        let key = format!(
-            "[{}].filter(id => id && !String(id).includes('undefined')).map(id => {} + encodeURIComponent(id){place})[0]",
-            ids.expression(),
-            literal(&format!("{}:{node}{number}:", self.tag)),
-        );
-        let own = self.canvas.node(write);
-        let Some((header, keyed)) = header.and_then(|header| Some((header, in_place::with_key(own, header, &key)?)))
-        else {
+        let prefix = format!("{}/{write}/", self.plan.tag);
+        let Some(keyed) = in_place::with_key(self.plan.canvas.node(write), header, &prefix, source) else {
             return false;
         };
-        let kind = if own["type"] == keyed["type"] {
-            ""
-        } else {
-            "is an HTTP Request with the same credential, and "
-        };
-        self.canvas.edit(write, |node| *node = keyed);
-        self.step(
-            write,
-            "key",
-            format!("{kind}sends an {header} made from {}", shown(ids)),
-        );
+        self.plan.canvas.edit(write, |node| *node = keyed);
+        self.plan
+            .step(write, "key", format!("sends a key in the header {header} that {what}"));
         true
     }
 
@@ -280,18 +280,21 @@ impl Planner<'_> {
             .is_some_and(|node| self.workflows.trigger_kind(node) == TriggerKind::Sender);
         let (graph, types) = (self.guards.graph, self.guards.types);
         // It would overwrite the row that another node adds for the same id.
-        let own = access(types, &typed(self.canvas.node(write)));
+        let own = access(types, &typed(self.plan.canvas.node(write)));
         let is_rival =
             |node: &Node| name(node) != write && access(types, node).writes && access(types, node).shares(&own);
-        let upsert = in_place::as_upsert(graph, self.canvas.node(write), id, may_race);
+        let upsert = in_place::as_upsert(graph, self.plan.canvas.node(write), id, may_race);
         let Some((upsert, column)) = upsert.filter(|_| !graph.nodes.iter().any(is_rival)) else {
             return false;
         };
-        self.canvas.edit(write, |node| *node = upsert);
-        self.step(
+        self.plan.canvas.edit(write, |node| *node = upsert);
+        self.plan.step(
             write,
             "upsert",
-            format!("is an upsert that matches the column \"{}\"", printable(&column)),
+            format!(
+                "updates the row with the same \"{}\", and adds one only if there is none",
+                printable(&column)
+            ),
         );
         true
     }
@@ -299,7 +302,7 @@ impl Planner<'_> {
     fn has_claim(&self, write: &str) -> bool {
         let graph = self.guards.graph;
         let mut before = graph.before(write).into_iter().filter_map(|node| graph.node(node));
-        before.any(is_route) || self.claims.iter().any(|claim| claim.write == write)
+        before.any(is_route) || self.plan.claims.iter().any(|claim| claim.write == write)
     }
 
     /// Lets a node's failure go to review. It may be repeated, so its claim stops no other execution and needs no id.
@@ -309,41 +312,33 @@ impl Planner<'_> {
         if node.is_none_or(|node| is_fork(node) || is_claim_node(node)) || self.has_claim(write) {
             return;
         }
-        let text = "has a claim for each execution, so that a failure goes to review. Its work was lost unnoticed";
-        self.step(write, "claim", text.to_owned());
-        self.claims.push(Claim {
-            write: write.to_owned(),
-            job: write.to_owned(),
-            jobs: Jobs::Executions,
-            has_resend: false,
-        });
+        let text = "has a claim for each execution, so that a failure no longer loses work unnoticed";
+        self.plan.step(write, "claim", text.to_owned());
+        self.plan.claims.push(Claim::new(write, write, Jobs::Executions));
     }
 
-    fn claim(&mut self, write: &str, job: &str, ids: EventIds, has_resend: bool) {
-        if self.has_claim(write) {
+    /// Gives a claim to a node that makes this repeated write.
+    fn claim(&mut self, all: &[&RepeatedWrite], node: &str, ids: EventIds, key: Option<&ProviderKey>) {
+        if self.has_claim(node) {
             return;
         }
-        if let Some(text) = retries::turn_off(&mut self.canvas, write) {
-            self.step(write, "no-retry", text);
+        let interval = |id: &EventId| longest_interval(self.guards.graph.get(&id.trigger));
+        let gap = ids.all.iter().filter_map(interval).max().unwrap_or(Duration::ZERO);
+        let safe_retries = key.map(|key| key.life / 2).filter(|time| gap < *time);
+        let mut text = format!("has a claim, so it runs once for each {}", shown(&ids));
+        if let Some(time) = safe_retries {
+            text += &format!(", and tries an unknown outcome again only within {}", time_span(time));
         }
-        self.step(
-            write,
-            "claim",
-            format!(
-                "runs only after a claim on {}. An unknown outcome goes to review",
-                shown(&ids)
-            ),
-        );
-        self.claims.push(Claim {
-            write: write.to_owned(),
-            job: job.to_owned(),
-            jobs: Jobs::Events(ids),
-            has_resend,
+        self.plan.step(node, "claim", text);
+        self.plan.claims.push(Claim {
+            safe_retries,
+            decline_field: all.iter().find_map(|one| one.decline_field.clone()),
+            ..Claim::new(node, &all[0].site.node, Jobs::Events(ids))
         });
     }
 
     fn claim_calls(&mut self, tool: &str) {
-        if self.tools.iter().any(|moved| moved.tool == tool) {
+        if self.plan.tools.iter().any(|moved| moved.tool == tool) {
             return;
         }
         match MovedTool::new(self.workflows, self.workflow, tool) {
@@ -352,69 +347,40 @@ impl Planner<'_> {
                     true => format!("for {HOLD_MINUTES} minutes, and for the same values until it is reviewed"),
                     false => "for the rest of that execution".to_owned(),
                 };
-                let text = format!(
-                    "calls this workflow, which makes its write after a claim. An unknown outcome goes to review, and stops the tool {span}"
-                );
-                if let Some(text) = retries::turn_off(&mut self.canvas, tool) {
-                    self.step(tool, "no-retry", text);
-                }
-                self.step(tool, "claim", text);
+                let text = format!("makes its write behind a claim, and after an unknown outcome takes no call {span}");
+                self.plan.step(tool, "claim", text);
                 // The claims of earlier writes change what it reads of them.
-                self.canvas.edit(tool, |node| node.clone_from(&moved.caller));
-                self.tools.push(moved);
+                self.plan.canvas.edit(tool, |node| node.clone_from(&moved.caller));
+                self.plan.tools.push(moved);
             }
-            Err(why) => {
-                let note = format!("\"{}\" gets no claim, because {why}.", printable(tool));
-                self.notes.extend((!self.notes.contains(&note)).then_some(note));
-            }
+            Err(why) => self.plan.decline(tool, why),
         }
-    }
-
-    fn finish(mut self) -> Result<Repair, RepairError> {
-        if !(self.claims.is_empty() && self.tools.is_empty()) {
-            let (settings, id) = (&self.canvas.json["settings"], &self.guards.graph.id);
-            let is_listed = settings["callerIds"]
-                .as_str()
-                .is_some_and(|ids| ids.split(',').any(|one| one.trim() == id));
-            if settings["callerPolicy"] == "none" || (settings["callerPolicy"] == "workflowsFromAList" && !is_listed) {
-                return Err(RepairError::NoSelfCalls);
-            }
-            if settings["binaryMode"] == "combined" {
-                return Err(RepairError::CombinedBinaryMode);
-            }
-            self.claims.iter().for_each(|claim| claim.add_to(&mut self.canvas));
-            if !self.canvas.nodes().any(|node| uses_claims(&typed(node))) {
-                logic::add(
-                    &mut self.canvas,
-                    &self.options.store,
-                    &format!("{TABLE_PREFIX}{}", self.tag),
-                );
-            }
-            tools::add(&mut self.canvas, &self.tools);
-        }
-        let has_handler = self.canvas.json["settings"]["errorWorkflow"]
-            .as_str()
-            .is_some_and(|id| !id.is_empty())
-            || self.canvas.nodes().any(|node| service(node) == "errorTrigger");
-        let needs_handler = !has_handler && self.steps.iter().any(|step| matches!(step.kind, "claim" | "no-retry"));
-        let note =
-            "A job that needs review fails an execution. Set an error workflow in n8n, so that a person is told.";
-        Ok(Repair {
-            workflow: self.canvas.json,
-            steps: self.steps,
-            notes: self
-                .notes
-                .into_iter()
-                .chain(needs_handler.then(|| note.to_owned()))
-                .collect(),
-        })
     }
 }
 
+impl RepeatedWrite {
+    /// Returns why no repair would keep what the owner has built for a failure, and what the owner can do.
+    pub(crate) fn obstacle(&self) -> Option<String> {
+        let branch = match &self.how {
+            Repetition::Loop => "its error branch leads back to it".to_owned(),
+            Repetition::Resend(other) => format!("{} sends the same after its error", in_quotes(other)),
+            _ => return None,
+        };
+        Some(format!(
+            "{branch}. Put an If on that branch which lets only a refusal through, such as a 429, and run this command again"
+        ))
+    }
+}
+
+/// Names the ids: `body.order of "Order"`, or else their expressions.
 fn shown(ids: &EventIds) -> String {
-    ids.all
-        .iter()
-        .map(|id| printable(given_id::without_check(&id.expression)))
-        .collect::<Vec<_>>()
-        .join(" or ")
+    let one = |id: &EventId| {
+        let script = given_id::without_check(&id.expression);
+        let starts = [".first().json.", ".item.json."].map(|item| reference(&id.source) + item);
+        match starts.iter().find_map(|start| script.strip_prefix(start)) {
+            Some(path) if !path.contains([' ', '(']) => format!("{} of {}", printable(path), in_quotes(&id.source)),
+            _ => printable(script),
+        }
+    };
+    ids.all.iter().map(one).collect::<Vec<_>>().join(" or ")
 }

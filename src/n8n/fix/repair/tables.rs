@@ -3,12 +3,8 @@
 use serde_json::{Map, Value, json};
 
 use super::canvas::node;
-use super::canvas::short_kind;
-use super::claim::equals;
-use crate::n8n::model::{AGE_LIMIT, AGE_LIMIT_IN_SQL, FIELD, TABLE_PREFIX};
-
-/// For how many days a finished job is remembered after its event last came.
-pub(super) const KEPT_DAYS: u32 = 30;
+use super::parameters::equals;
+use crate::n8n::model::{AGE_LIMIT, AGE_LIMIT_IN_SQL};
 
 const COLUMNS: [(&str, &str); 7] = [
     ("job", "string"),
@@ -28,27 +24,32 @@ pub(crate) enum Store {
     Postgres(Value),
 }
 
+/// The table of one workflow's claims.
+#[derive(Clone, Debug)]
+pub(crate) struct ClaimTable {
+    pub(crate) store: Store,
+    pub(crate) name: String,
+    /// For how many days a finished job is remembered after its event last came.
+    pub(crate) kept_days: u64,
+}
+
 /// The nodes for one table. Each list is a chain.
 pub(super) struct TableNodes {
-    pub(super) create: Value,
-    /// They get one item for each job, and give the rows of the jobs that they took. `FIND` is among them.
-    pub(super) claim: Vec<Value>,
-    /// Gives the rows that the caller holds.
-    pub(super) own: Value,
-    pub(super) save: Value,
-    /// Gives the unfinished jobs of the caller's tool, in its execution or for its MCP server.
-    pub(super) earlier_calls: Value,
+    /// They end with the rows that are pending or in review.
+    pub(super) open: Vec<Value>,
+    /// They get one item for each job, and give the rows of the jobs that they have changed. `FIND` is among them.
+    pub(super) update: Vec<Value>,
     /// They end with the rows that a person has not been told about.
     pub(super) sweep: Vec<Value>,
 }
 
-/// The node that gives each job's row as it was before the claim.
+/// The node that gives each job's row as it was before its update.
 pub(super) const FIND: &str = "Find claim";
-const TAKE: &str = "Take claim";
-const OWN: &str = "Find own claims";
-const EARLIER: &str = "Find earlier calls";
-const SAVE: &str = "Save outcome";
+/// The node that lists the Data Tables whose names contain that of the claims.
+pub(super) const FIND_TABLE: &str = "Find claims table";
 const CREATE: &str = "Create claims table";
+const OPEN: &str = "Find unfinished jobs";
+const UPDATE: &str = "Update claim";
 const PRUNE: &str = "Prune old claims";
 const MOVE: &str = "Move stuck claims to review";
 
@@ -57,137 +58,206 @@ fn with(mut node: Value, settings: &[&str]) -> Value {
     node
 }
 
-impl Store {
-    /// Returns the store and the table that a node uses.
-    pub(super) fn of(node: &Value) -> (Self, String) {
-        let parameters = node["parameters"].to_string();
-        let rest = parameters.split_once(TABLE_PREFIX).unwrap_or_default().1;
-        let tag: String = rest
-            .chars()
-            .take_while(|c| c.is_ascii_alphanumeric() || *c == '_')
-            .collect();
-        let store = match short_kind(node) {
-            "postgres" => Self::Postgres(node["credentials"]["postgres"].clone()),
-            _ => Self::DataTable,
-        };
-        (store, format!("{TABLE_PREFIX}{tag}"))
+/// Lets a node run once, and go on even if it gives nothing.
+fn once(node: Value) -> Value {
+    with(node, &["executeOnce", "alwaysOutputData"])
+}
+
+fn expression(code: &str) -> Value {
+    json!(format!("={{{{ {code} }}}}"))
+}
+
+/// The JavaScript for an update that holds only if nobody has changed the row since it was read. Its input is the job's row.
+struct Update {
+    /// The item of the node that plans the update.
+    planned: String,
+}
+
+impl Update {
+    /// Returns a column of the row as it was read.
+    fn seen(&self, column: &str) -> String {
+        format!("({}.row ?? $json).{column}", self.planned)
     }
 
-    /// `calls` and `jobs` are the expressions for the nodes that give the calls and list their jobs.
-    pub(super) fn nodes(&self, table: &str, calls: &str, jobs: &str) -> TableNodes {
-        let holder = format!("[$json.{FIELD}.execution, $json.{FIELD}.write, $json.{FIELD}.run].join('/')");
-        let call = format!("{calls}.first(0).json.{FIELD}");
-        let tool = format!("{call}.isTool ? {call}.write + ': call % of ' + {call}.from : 'no tool'");
-        let mut nodes = match self {
-            Self::DataTable => data_table(table, jobs, &holder, &tool),
-            Self::Postgres(credential) => postgres(table, jobs, &holder, &tool, credential),
-        };
-        // Of several first executions at once, only one creates the table.
-        nodes.create = with(nodes.create, &["executeOnce", "retryOnFail", "alwaysOutputData"]);
-        nodes.own = with(nodes.own, &["executeOnce"]);
-        nodes.earlier_calls = with(nodes.earlier_calls, &["executeOnce", "alwaysOutputData"]);
-        nodes
+    /// Returns the state that the row must have, if it has any. A claim takes only a row that is free.
+    fn wanted_state(&self) -> String {
+        format!(
+            "{}.row?.state ?? ($json.state === 'retry' ? 'retry' : 'none')",
+            self.planned
+        )
+    }
+
+    fn value(&self, column: &str) -> String {
+        format!("{}.values.{column} ?? {} ?? null", self.planned, self.seen(column))
     }
 }
 
-/// A Data Table has no unique column. So each execution adds a row if it sees none, all compete for the first one, and the winner checks
-/// that nobody has taken a row that it could not see yet.
-fn data_table(table: &str, jobs: &str, holder: &str, tool: &str) -> TableNodes {
-    let expression = |text: &str| json!(format!("={{{{ {text} }}}}"));
-    let rows = |name: &str, operation: &str, conditions: Value, values: Value| {
-        let mut parameters = json!({
-            "operation": operation, "dataTableId": {"__rl": true, "mode": "name", "value": table},
-            "matchType": "allConditions", "filters": {"conditions": conditions},
-        });
-        match values {
-            Value::Object(values) if operation == "get" => parameters
-                .as_object_mut()
-                .into_iter()
-                .for_each(|all| all.extend(values.clone())),
-            Value::Object(values) => (parameters["columns"], parameters["options"]) = (mapping(&values), json!({})),
-            _ => parameters["options"] = json!({}),
+impl ClaimTable {
+    /// `plan` and `tables` are the expressions for the node that plans the updates, and for `FIND_TABLE`.
+    pub(super) fn nodes(&self, plan: &str, tables: &str) -> TableNodes {
+        let update = Update {
+            planned: format!("{plan}.item.json"),
+        };
+        match &self.store {
+            Store::DataTable => self.data_table(&update, tables),
+            Store::Postgres(credential) => self.postgres(&update, credential),
         }
-        node(name, "dataTable", 1.1, &parameters)
-    };
-    let is = |column: &str, condition: &str, value: Value| json!({"keyName": column, "condition": condition, "keyValue": value});
-    let same = |column: &str| is(column, "eq", expression(&format!("$json.{column}")));
-    let columns = COLUMNS.map(|(name, kind)| json!({"name": name, "type": kind}));
-    let create = json!({
-        "resource": "table", "operation": "create", "tableName": table, "columns": {"column": columns},
-        "options": {"createIfNotExists": true},
-    });
-    let first = json!({"limit": 1, "orderBy": true, "orderByColumn": "id", "orderByDirection": "ASC"});
-    let taken = json!({
-        "state": "pending", "holder": expression(&format!("{jobs}.item.json.holder")), "claimedAt": expression("$now.toISO()"),
-        "reported": false, "items": expression(&format!("JSON.stringify({jobs}.item.json.items)")),
-    });
-    // A row is free while its state is `retry`, or has not been set.
-    let is_free = json!({"keyName": "state", "condition": expression("$json.state === 'retry' ? 'eq' : 'isEmpty'"), "keyValue": "retry"});
-    let old = [
-        is(
-            "updatedAt",
-            "lt",
-            expression(&format!("$now.minus({{ days: {KEPT_DAYS} }}).toISO()")),
-        ),
-        is("state", "neq", json!("review")),
-    ];
-    let stuck = [
-        is(
-            "claimedAt",
-            "lt",
-            expression(&format!("$now.minus({AGE_LIMIT}).toISO()")),
-        ),
-        is("state", "neq", json!("done")),
-        is("state", "neq", json!("retry")),
-        json!({"keyName": "reported", "condition": "isFalse"}),
-    ];
-    let outcome = json!({"state": expression("$json.state"), "results": expression("$json.results")});
-    TableNodes {
-        create: node(CREATE, "dataTable", 1.1, &create),
-        claim: vec![
-            rows(
-                "Add claim",
-                "upsert",
-                json!([same("job")]),
-                json!({"job": expression("$json.job")}),
-            ),
-            rows(FIND, "get", json!([same("job")]), first),
-            rows(TAKE, "update", json!([same("id"), is_free]), taken),
-            rows(
-                "Check for other claims",
-                "get",
-                json!([same("job")]),
-                json!({"returnAll": true}),
-            ),
-        ],
-        own: rows(
-            OWN,
-            "get",
-            json!([is("holder", "eq", expression(holder))]),
-            json!({"returnAll": true}),
-        ),
-        save: rows(SAVE, "update", json!([same("job"), same("holder")]), outcome),
-        earlier_calls: rows(
-            EARLIER,
-            "get",
-            json!([is("job", "like", expression(tool)), is("state", "neq", json!("done"))]),
-            json!({"returnAll": true}),
-        ),
-        sweep: vec![
-            with(
-                rows(PRUNE, "deleteRows", json!(old), Value::Null),
-                &["alwaysOutputData"],
-            ),
-            with(
-                rows(
-                    MOVE,
-                    "update",
-                    json!(stuck),
-                    json!({"state": "review", "reported": true}),
-                ),
-                &["executeOnce"],
-            ),
-        ],
+    }
+
+    /// Returns what people call it.
+    pub(crate) fn title(&self) -> String {
+        match self.store {
+            Store::DataTable => format!("the Data Table {}", self.name),
+            Store::Postgres(_) => format!("the PostgreSQL table {}", self.name),
+        }
+    }
+
+    /// Returns the SQL that creates it, if it is in PostgreSQL.
+    pub(crate) fn statement(&self) -> Option<String> {
+        matches!(self.store, Store::Postgres(_)).then(|| {
+            format!(
+                "CREATE TABLE {} (job text PRIMARY KEY, state text, holder text, claimed_at timestamptz, reported boolean, \
+                 items text, results text, updated_at timestamptz NOT NULL DEFAULT now());",
+                self.name
+            )
+        })
+    }
+
+    /// A Data Table has no unique column. So each execution adds a row if it sees none, all compete for the first one, and the winner
+    /// checks that nobody has taken a row that it could not see yet.
+    fn data_table(&self, update: &Update, tables: &str) -> TableNodes {
+        // A table that is chosen by name is any whose name contains that one.
+        let id = format!(
+            "{tables}.all().find(table => table.json.name === '{}').json.id",
+            self.name
+        );
+        let rows = |name: &str, operation: &str, conditions: Value, values: Value| {
+            let mut parameters = json!({
+                "operation": operation, "dataTableId": {"__rl": true, "mode": "id", "value": expression(&id)},
+                "matchType": "allConditions", "filters": {"conditions": conditions},
+            });
+            match values {
+                Value::Object(values) if operation == "get" => parameters
+                    .as_object_mut()
+                    .into_iter()
+                    .for_each(|all| all.extend(values.clone())),
+                Value::Object(values) => (parameters["columns"], parameters["options"]) = (mapping(&values), json!({})),
+                _ => parameters["options"] = json!({}),
+            }
+            node(name, "dataTable", 1.1, &parameters)
+        };
+        let is = |column: &str, condition: &str, value: Value| json!({"keyName": column, "condition": condition, "keyValue": value});
+        let of_job = || json!([is("job", "eq", expression("$json.job"))]);
+        let is_still = |column: &str, value: &str| {
+            let condition = format!("={{{{ {} ? 'eq' : 'isEmpty' }}}}", update.seen(column));
+            is(column, &condition, expression(value))
+        };
+        let unchanged = json!([
+            is("id", "eq", expression(&update.seen("id"))),
+            is_still("state", &update.wanted_state()),
+            is_still("holder", &update.seen("holder")),
+        ]);
+        let values = COLUMNS[1..]
+            .iter()
+            .map(|(column, _)| (*column, expression(&update.value(column))));
+        let before = |age: &str| expression(&format!("$now.minus({age}).toISO()"));
+        let old = json!([
+            is("updatedAt", "lt", before(&format!("{{ days: {} }}", self.kept_days))),
+            is("state", "neq", json!("review")),
+        ]);
+        let stuck = json!([
+            is("claimedAt", "lt", before(AGE_LIMIT)),
+            is("state", "neq", json!("done")),
+            is("state", "neq", json!("retry")),
+            {"keyName": "reported", "condition": "isFalse"},
+        ]);
+        let unfinished = json!([is("state", "eq", json!("pending")), is("state", "eq", json!("review"))]);
+        let (all, reported) = (json!({"returnAll": true}), json!({"state": "review", "reported": true}));
+        let first = json!({"limit": 1, "orderBy": true, "orderByColumn": "id", "orderByDirection": "ASC"});
+        let any = json!({"returnAll": true, "matchType": "anyCondition"});
+        let [create, find_table] = self.data_table_lookup();
+        TableNodes {
+            open: vec![create, find_table, once(rows(OPEN, "get", unfinished, any))],
+            update: vec![
+                rows("Add claim", "upsert", of_job(), json!({"job": expression("$json.job")})),
+                rows(FIND, "get", of_job(), first),
+                rows(UPDATE, "update", unchanged, values.collect()),
+                rows("Check for other claims", "get", of_job(), all),
+            ],
+            sweep: vec![
+                once(rows(PRUNE, "deleteRows", old, Value::Null)),
+                with(rows(MOVE, "update", stuck, reported), &["executeOnce"]),
+            ],
+        }
+    }
+
+    fn data_table_lookup(&self) -> [Value; 2] {
+        let columns = COLUMNS.map(|(name, kind)| json!({"name": name, "type": kind}));
+        let create = json!({
+            "resource": "table", "operation": "create", "tableName": self.name, "columns": {"column": columns},
+            "options": {"createIfNotExists": true},
+        });
+        let mut create = once(node(CREATE, "dataTable", 1.1, &create));
+        // It fails if another execution creates the table at the same moment, or if a table with a longer name hides it.
+        create["onError"] = json!("continueRegularOutput");
+        let list = json!({"resource": "table", "operation": "list", "options": {"filterName": self.name}});
+        [create, once(node(FIND_TABLE, "dataTable", 1.1, &list))]
+    }
+
+    fn postgres(&self, update: &Update, credential: &Value) -> TableNodes {
+        let query = |name: &str, query: String, values: &str| {
+            let mut options = json!({"queryBatching": "independently"});
+            if !values.is_empty() {
+                options["queryReplacement"] = expression(&format!("[{values}]"));
+            }
+            let parameters = json!({"operation": "executeQuery", "query": query, "options": options});
+            let mut node = node(name, "postgres", 2.6, &parameters);
+            node["credentials"] = json!({"postgres": credential});
+            node
+        };
+        let (table, statement) = (&self.name, self.statement().unwrap_or_default());
+        // IF NOT EXISTS would need the right to create tables even if this one exists.
+        let create = format!("DO 'BEGIN\n  IF to_regclass(''{table}'') IS NULL THEN\n    {statement}\n  END IF;\nEND'");
+        let open = format!("SELECT *, claimed_at AS \"claimedAt\" FROM {table} WHERE state IN ('pending', 'review')");
+        let find = format!(
+            "INSERT INTO {table} (job) VALUES ($1)\nON CONFLICT (job) DO UPDATE SET updated_at = now()\nRETURNING *"
+        );
+        let change = format!(
+            "UPDATE {table}\nSET state = $4, holder = $5, claimed_at = $6, reported = $7, items = $8, results = $9\n\
+             WHERE job = $1 AND coalesce(state, '') = $2 AND coalesce(holder, '') = $3\nRETURNING *"
+        );
+        let mut values = vec![
+            "$json.job".to_owned(),
+            format!("{} ? {} : ''", update.seen("state"), update.wanted_state()),
+            format!("{} ?? ''", update.seen("holder")),
+        ];
+        values.extend(COLUMNS[1..].iter().map(|(column, _)| update.value(column)));
+        let prune = format!(
+            "DELETE FROM {table}\nWHERE updated_at < now() - interval '{} days' AND state IS DISTINCT FROM 'review'",
+            self.kept_days
+        );
+        let stuck = format!(
+            "UPDATE {table} SET state = 'review', reported = true\n\
+             WHERE claimed_at < now() - {AGE_LIMIT_IN_SQL} AND state IN ('pending', 'review') AND NOT reported\nRETURNING *"
+        );
+        // An update without rows gives an item, too.
+        let has_row = json!({"conditions": equals("$json.state ?? ''", "review"), "options": {}});
+        TableNodes {
+            // Of several first executions at once, only one creates the table.
+            open: vec![
+                with(once(query(CREATE, create, "")), &["retryOnFail"]),
+                once(query(OPEN, open, "")),
+            ],
+            update: vec![
+                query(FIND, find, "$json.job"),
+                query(UPDATE, change, &values.join(",\n  ")),
+            ],
+            sweep: vec![
+                once(query(PRUNE, prune, "")),
+                with(query(MOVE, stuck, ""), &["executeOnce"]),
+                node("Any stuck claims?", "filter", 2.2, &has_row),
+            ],
+        }
     }
 }
 
@@ -199,69 +269,4 @@ fn mapping(values: &Map<String, Value>) -> Value {
         })
     };
     json!({"mappingMode": "defineBelow", "value": values, "matchingColumns": [], "schema": COLUMNS.iter().map(column).collect::<Value>()})
-}
-
-fn postgres(table: &str, jobs: &str, holder: &str, tool: &str, credential: &Value) -> TableNodes {
-    let query = |name: &str, query: String, values: &str| {
-        let mut options = json!({"queryBatching": "independently"});
-        if !values.is_empty() {
-            options["queryReplacement"] = json!(format!("={{{{ [{values}] }}}}"));
-        }
-        let mut node = node(
-            name,
-            "postgres",
-            2.6,
-            &json!({"operation": "executeQuery", "query": query, "options": options}),
-        );
-        node["credentials"] = json!({"postgres": credential});
-        node
-    };
-    let create = format!(
-        "CREATE TABLE IF NOT EXISTS {table} (\n  job text PRIMARY KEY, state text, holder text, claimed_at timestamptz, reported boolean,\n  \
-         items text, results text, updated_at timestamptz NOT NULL DEFAULT now()\n)"
-    );
-    let find = format!(
-        "INSERT INTO {table} (job) VALUES ($1)\nON CONFLICT (job) DO UPDATE SET updated_at = now()\nRETURNING *"
-    );
-    let take = format!(
-        "UPDATE {table}\nSET state = 'pending', holder = $2, items = $3, claimed_at = now(), reported = false\n\
-         WHERE job = $1 AND (state IS NULL OR state = 'retry')\nRETURNING *"
-    );
-    let save = format!("UPDATE {table} SET state = $3, results = $4 WHERE job = $1 AND holder = $2\nRETURNING *");
-    let prune = format!(
-        "DELETE FROM {table}\nWHERE updated_at < now() - interval '{KEPT_DAYS} days' AND state IS DISTINCT FROM 'review'"
-    );
-    let stuck = format!(
-        "UPDATE {table} SET state = 'review', reported = true\n\
-         WHERE claimed_at < now() - {AGE_LIMIT_IN_SQL} AND state IN ('pending', 'review') AND NOT reported\nRETURNING *"
-    );
-    TableNodes {
-        create: query(CREATE, create, ""),
-        claim: vec![
-            query(FIND, find, "$json.job"),
-            query(
-                TAKE,
-                take,
-                &format!("$json.job, {jobs}.item.json.holder, JSON.stringify({jobs}.item.json.items)"),
-            ),
-        ],
-        own: query(OWN, format!("SELECT * FROM {table} WHERE holder = $1"), holder),
-        save: query(SAVE, save, "$json.job, $json.holder, $json.state, $json.results"),
-        earlier_calls: query(
-            EARLIER,
-            format!("SELECT job, state, claimed_at FROM {table} WHERE job LIKE $1 AND state <> 'done'"),
-            tool,
-        ),
-        sweep: vec![
-            with(query(PRUNE, prune, ""), &["alwaysOutputData"]),
-            with(query(MOVE, stuck, ""), &["executeOnce"]),
-            // An update without rows gives an item, too.
-            node(
-                "Any stuck claims?",
-                "filter",
-                2.2,
-                &json!({"conditions": equals("$json.state ?? ''", "review"), "options": {}}),
-            ),
-        ],
-    }
 }

@@ -4,10 +4,11 @@ use serde_json::{Map, Value, json};
 
 use super::canvas::{Canvas, STEP, elements, field, node};
 use super::canvas::{kind, name, short_kind, typed};
-use super::claim::{Claim, HOLD_MINUTES, Jobs, inputs, must_stop, object, own_workflow, switch};
+use super::claim::{Claim, HOLD_MINUTES, Jobs, must_stop};
 use super::expressions::literal;
 use super::logic::{self, ROW};
 use super::old_http_tool;
+use super::parameters::{inputs, object, own_workflow, switch};
 use crate::n8n::analysis::WorkflowSet;
 use crate::n8n::model::{FIELD, Graph, MCP_SCOPE, Node, NodeTypes, is_tool_caller, list};
 
@@ -31,7 +32,7 @@ const EDITOR_MARK: &str = "/*n8n-auto-generated-fromAI-override*/";
 /// The height of the note's text above the nodes.
 const TEXT_HEIGHT: i64 = 144;
 const NOTE: &str = "## Tools: no second call after an unknown outcome\n\
-    Added by `ackdrop fix`. Each of these tools calls this workflow with the model's values, and its write is made here. If an app \
+    Added by `ackdrop fix`. Each of these tools calls this workflow with the model's values, and its write is made here. If the service \
     refuses it, the model may try again. After any other failure, the job goes to review, and the tool does nothing more in that \
     execution. Those calls go to review too, marked *not run*.\n\n\
     **To resume:** `call 57` is the id of the execution that shows the values. Look at the service, do by hand what is missing, and set \
@@ -46,7 +47,6 @@ pub(super) struct MovedTool {
     write: Value,
     /// The fields that the caller gives beside its own, if it has no typed inputs.
     loose_fields: Option<Vec<String>>,
-    is_single: bool,
     /// Whether an MCP server offers it.
     pub(super) is_served: bool,
 }
@@ -145,7 +145,6 @@ impl MovedTool {
             caller,
             write,
             loose_fields: None,
-            is_single: true,
             is_served,
         }
     }
@@ -192,8 +191,6 @@ impl MovedTool {
             caller,
             write,
             loose_fields,
-            // It may have written something else before a request was refused.
-            is_single: false,
             is_served,
         }
     }
@@ -311,12 +308,12 @@ pub(super) fn add(canvas: &mut Canvas, tools: &[MovedTool]) {
     if tools.is_empty() {
         return;
     }
-    let Some((calls, output, place)) = logic::prepare_for_tools(canvas) else {
+    let Some((calls, output, place)) = logic::source_of_calls(canvas) else {
         return;
     };
     let (left, bottom) = canvas.corner();
     let (top, fork) = (bottom + ROW / 4, canvas.free_name("Which tool?"));
-    let at = |column: i64, row: i64| (left + 48 + column * STEP, top + TEXT_HEIGHT + 96 + row * (ROW + 96));
+    let at = |column: i64, row: i64| (left + 48 + column * STEP, top + TEXT_HEIGHT + 96 + row * (2 * ROW));
     // Other calls take the first output, because n8n pairs only those exactly.
     let names: Vec<_> = ["no tool"]
         .into_iter()
@@ -344,24 +341,15 @@ pub(super) fn add(canvas: &mut Canvas, tools: &[MovedTool]) {
             Some(_) => format!("$json.removeField('{FIELD}')"),
             None => format!("$json.{FIELD}.values"),
         };
-        let claim = Claim {
-            write: own,
-            job: moved.tool.clone(),
-            jobs: Jobs::ToolCalls {
-                item,
-                is_single: moved.is_single,
-                is_served: moved.is_served,
-            },
-            has_resend: false,
-        };
-        claim.add_to(canvas);
+        let is_served = moved.is_served;
+        Claim::new(&own, &moved.tool, Jobs::ToolCalls { item, is_served }).add_to(canvas);
         rows += 1;
     }
     let served = tools.iter().any(|moved| moved.is_served).then(|| {
         format!(" Until then, the tool of an MCP server takes no call for {HOLD_MINUTES} minutes, and none with the same values.")
     });
     let text = NOTE.to_owned() + &served.unwrap_or_default();
-    let note = json!({"content": text, "width": 6 * STEP + 32, "height": at(0, rows).1 - top - 96, "color": 7});
+    let note = json!({"content": text, "width": 7 * STEP + 32, "height": at(0, rows).1 - top - 64, "color": 7});
     canvas.add(
         node(&canvas.free_name("About tools"), "stickyNote", 1.0, &note),
         (left, top),

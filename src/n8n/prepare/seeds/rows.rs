@@ -113,6 +113,11 @@ impl Samples {
         }
     }
 
+    /// Lets each node find what it finds in another working copy, if it finds anything there.
+    pub(crate) fn take_rows_of(&mut self, other: &Self) {
+        self.found.extend(other.found.clone());
+    }
+
     /// Returns whether a node lists what a service has, whatever the event is.
     pub(crate) fn lists(types: &NodeTypes, node: &Node) -> bool {
         node.row().seeded && types.operation(node).is_list() && lookup_expressions(node).is_empty()
