@@ -67,6 +67,7 @@ test('a definite refusal frees the job, and any other failure goes to review', (
     failure('The service refused the connection - perhaps it is offline'),
     failure('422 - {"error": "no such table"}'),
     failure("Can't send mail - all recipients were rejected: 450 Try later"),
+    failure('The credential "Gmail" needs to be reconnected.'),
     failure('Anything', 404),
     { isDeclined: true },
   ]) {
@@ -91,9 +92,21 @@ test('only a definite refusal raises the attempt of a key', () => {
   assert.deepEqual(keys, [0, 1, 1, 1, 2].map((attempt) => `Charge: a/0/${attempt}`).concat('done'))
 })
 
-test('a 429 after Retry On Fail keeps the key, because an earlier try may have taken effect', () => {
-  const table = new Table({ retries: true })
-  assert.equal(table.attempt(failure('', 429)), table.attempt({}))
+test('after Retry On Fail only a decline is definite, because an earlier try may have taken effect', () => {
+  const table = new Table({ retries: true, keyMinutes: 60 })
+  const keys = [failure('', 429), failure('', 401), DECLINED, {}].map((outcome) => table.attempt(outcome))
+  assert.deepEqual(keys, [0, 0, 0, 1].map((attempt) => `Charge: a/0/${attempt}`))
+  const weekly = new Table({ retries: true })
+  weekly.attempt(failure('connect ECONNREFUSED'))
+  assert.deepEqual(weekly.states, ['review'])
+})
+
+test('a job that is partly done and comes again with fewer items writes none of them', () => {
+  const table = new Table()
+  table.claim('a', 'a', 'a')
+  table.record({}, DECLINED, DECLINED)
+  assert.throws(() => table.claim('a', 'a'), /unclear which are left/)
+  assert.deepEqual(table.states, ['pending'])
 })
 
 test('an unknown outcome is tried again only within the life of its first key', () => {

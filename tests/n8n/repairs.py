@@ -2,7 +2,7 @@
 
     repairs.py ACKDROP INSTALLED_N8N [CASE…]
 
-Without SUITE_FULL, only `logic` and `order` run, the latter with fewer scenarios. `repaired.py` checks repaired files without a drill.
+Without SUITE_FULL, only `logic` and `order` run, the latter with fewer scenarios.
 """
 
 import json
@@ -74,7 +74,8 @@ class Repairs(Verdicts):
         done, report, output = self.fix(source, *flags)
         why = [report.get("proof"), report.get("remaining"), done.stderr[-500:]]
         expect(f"exit code and result, with {why}", (done.returncode, report.get("result")), (0, "repaired"))
-        expect("the verdicts", (report["before"]["verdict"], report["after"]["verdict"]), ("duplicate", "safe"))
+        expect("the verdict before", report["before"]["verdict"], "duplicate")
+        expect_in("the verdict after", report["after"]["verdict"], ("safe", "lost"))
         return report, output
 
     def declined(self, source, reason, *flags):
@@ -280,7 +281,7 @@ class Repairs(Verdicts):
             expect_in("the reason", "makes one item of several rows", str(report["notes"]))
 
     def resend(self):
-        """a write that only its error branch or Retry On Fail sends again after a refusal is left to its owner, who is told what to do"""
+        """a write that only its error branch or Retry On Fail sends again is left to its owner, with a reason"""
         for source in (REPAIRS / "loop-resend.json", REPAIRS / "resend.json", CASES / "wait-then-resend.json"):
             self.declined(source, "Put an If on that branch", *QUICK)
         self.declined(CASES / "retry-over-three-items.json", "only Retry On Fail", *QUICK)

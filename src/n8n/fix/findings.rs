@@ -83,6 +83,7 @@ impl WorkflowAnalysis {
             site: self.site_of(outcome, call)?,
             how: Repetition::SecondRun,
             key: None,
+            is_payment: false,
             decline_field: None,
             mergers: self.mergers(),
         })
@@ -120,6 +121,7 @@ impl WorkflowAnalysis {
             site,
             how,
             key: key.filter(|_| duplicate.repeat.enforces_key && cause != Cause::ExpiredKey),
+            is_payment: duplicate.repeat.class == "payment",
             decline_field: summary.decline_field.clone(),
             mergers: self.mergers(),
         })

@@ -176,6 +176,7 @@ pub(super) fn repairs(workflows: &WorkflowSet, case: &Case, bundle: &Bundle) -> 
                 header: "Idempotency-Key".to_owned(),
                 life: Duration::from_hours(24),
             }),
+            is_payment: false,
             decline_field: None,
             mergers: BTreeSet::new(),
         };

@@ -2,8 +2,8 @@
 
 use crate::drill::observed::{EndKind, Run, TriggerEnd, TryReason};
 use crate::drill::outcome::{CallName, DrillOutcome};
-use crate::drill::scenario::ScenarioName;
-use crate::drill::verdict::{Effect, ScenarioResult, masked};
+use crate::drill::scenario::{Injection, ScenarioName};
+use crate::drill::verdict::{Baseline, Effect, KEY_FIELD, ScenarioResult, masked, state};
 use crate::drill::wording::{in_quotes, times};
 use crate::ledger::summary::{Action, Category};
 
@@ -31,6 +31,8 @@ pub(crate) struct Harm {
 /// One scenario, as both workflows have played it.
 #[derive(Clone, Copy)]
 pub(super) struct Comparison<'c> {
+    /// The baseline of the original.
+    pub(super) original: &'c Baseline,
     /// The drill of the repaired workflow.
     pub(super) outcome: &'c DrillOutcome,
     /// The pairs of calls that are the same, the original's first.
@@ -125,6 +127,27 @@ impl Comparison<'_> {
         calls.chain(extras).collect()
     }
 
+    /// Returns whether a job in review may keep a call from being made. One row of a schedule must not hold up the others.
+    fn may_wait(self, call: usize) -> bool {
+        let (outcome, name) = (self.outcome, self.after.name);
+        let is_other_row = |faulted: usize| faulted != call && outcome.first_like(faulted) == outcome.first_like(call);
+        let is_independent = outcome.target.ticks && name.second.is_none() && !name.has_fault(Injection::Kill);
+        self.is_in_review() && !(is_independent && name.faulted_call().is_some_and(is_other_row))
+    }
+
+    /// Returns a call that has its usual content only before the repair. A notice of a failure may have taken its place.
+    fn replaced_call(self) -> Option<usize> {
+        let had_it = |old: usize| {
+            self.before
+                .is_none_or(|before| has_usual_content(self.original, old, &before.run))
+        };
+        let is_replaced = |(old, call): &&(usize, usize)| {
+            let is_there = self.counts().any(|(own, _, after)| own == *call && after > 0);
+            is_there && !has_usual_content(&self.outcome.baseline, *call, &self.after.run) && had_it(*old)
+        };
+        self.calls.iter().find(is_replaced).map(|(_, call)| *call)
+    }
+
     fn stranded(self) -> Vec<String> {
         let ScenarioResult { run, judgement, .. } = self.after;
         // Only a second copy for all other recipients would reach one that a mail server has rejected.
@@ -132,10 +155,16 @@ impl Comparison<'_> {
             && run.requests.iter().any(|request| {
                 run.failed.contains(&request.id) && request.summary.changes.iter().any(|change| change.kind == "email")
             });
-        let lost = self.counts().find(|(_, before, after)| *before > 0 && *after == 0);
-        if let Some((call, ..)) = lost.filter(|_| !self.is_in_review() && !is_partly_sent) {
+        let mut lost = self.counts().filter(|(_, before, after)| *before > 0 && *after == 0);
+        if let Some((call, ..)) = lost.find(|(call, ..)| !self.may_wait(*call) && !is_partly_sent) {
             return vec![format!(
                 "{} never happens, and before the repair it did",
+                self.title(call)
+            )];
+        }
+        if let Some(call) = self.replaced_call().filter(|_| !self.is_in_review()) {
+            return vec![format!(
+                "{} never gets its usual content, and before the repair it did",
                 self.title(call)
             )];
         }
@@ -175,6 +204,14 @@ impl Comparison<'_> {
 pub(super) fn phrase(call: &CallName) -> String {
     let node = call.node().map(|node| format!(" of {}", in_quotes(&node)));
     call.phrase() + &node.unwrap_or_default()
+}
+
+fn has_usual_content(baseline: &Baseline, call: usize, run: &Run) -> bool {
+    let expected = &baseline.expected[baseline.calls[call].main];
+    let pattern = expected.pattern.without(KEY_FIELD);
+    let effects = state::effects(&run.requests, &run.id, &baseline.assumptions);
+    let mut alike = effects.iter().filter(|effect| effect.class == expected.effect.class);
+    alike.any(|effect| pattern.score(&effect.signature).fits())
 }
 
 fn often(count: usize) -> String {

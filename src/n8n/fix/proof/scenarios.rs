@@ -34,6 +34,7 @@ impl Differences {
         after.extend(play(series, new, lacking).await?);
 
         let compared = |after| Comparison {
+            original: old_baseline,
             outcome: &new.outcome,
             calls: &calls,
             before: None,

@@ -34,6 +34,7 @@ fn broken_rules(scenario: &str, before: Option<Run>, after: Run) -> Vec<Rule> {
     let result = |run| ScenarioResult::new(&outcome.baseline, scenario.parse().unwrap(), run);
     let (before, after) = (before.map(result), result(after));
     let comparison = Comparison {
+        original: &outcome.baseline,
         outcome: &outcome,
         calls: &[(0, 0)],
         before: before.as_ref(),
@@ -86,4 +87,15 @@ fn a_success_for_unfinished_work_is_harm_unless_the_original_reported_one_too() 
 fn the_alert_of_the_owner_must_still_follow_a_failure() {
     let rules = broken_rules("1:never-arrived", Some(fails(alerts(stopped()))), fails(stopped()));
     assert_eq!(rules, [Rule::SameFailures]);
+}
+
+#[test]
+fn a_notice_of_the_failure_does_not_stand_in_for_the_usual_message() {
+    let notice = || again(stopped()).mails("buyer@example.com", "Receipt {run} failed");
+    let before = again(notice()).sends_receipt();
+    assert_eq!(
+        broken_rules("1:rate-limited", Some(before), notice()),
+        [Rule::StillFinishes]
+    );
+    assert_eq!(broken_rules("1:rate-limited", Some(notice()), notice()), []);
 }

@@ -102,7 +102,8 @@ impl Assembly {
         }
         if !going_on.is_empty() {
             texts.push(format!(
-                "After an error of {}, its other items are still tried before the execution fails.",
+                "After an error of {}, its other items are still tried before the execution fails. n8n's Retry button then repeats only that \
+                 failure, so run the event again instead.",
                 going_on.join(" or ")
             ));
         }

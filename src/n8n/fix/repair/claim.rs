@@ -276,7 +276,12 @@ impl Claim {
             ),
             ("from", or_null(&format!("{route}.item.pairedItem.item"))),
         ];
-        fields.extend(typed(write).retries().then(|| ("retries", "true".to_owned())));
+        let flags = [
+            ("retries", typed(write).retries()),
+            ("comesOnce", matches!(self.jobs, Jobs::Executions)),
+        ];
+        let flags = flags.into_iter().filter(|(_, holds)| *holds);
+        fields.extend(flags.map(|(name, _)| (name, "true".to_owned())));
         if let Some([field, value]) = &self.decline_field {
             let (field, value) = (literal(field), literal(value));
             fields.push((

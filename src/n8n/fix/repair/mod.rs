@@ -1,6 +1,7 @@
 //! Patches the owner's workflow so that the writes which a drill saw twice happen once. Nothing here runs n8n.
 //!
-//! `planner` chooses the repair for each write, and `assembly` puts them into the file. `event_id` finds what names an event, unless there is a `given_id`. `in_place` adds a key
+//! `planner` chooses the repair for each write, and `assembly` puts them into the file. `dependence` says where a claim would do harm.
+//! `event_id` finds what names an event, unless there is a `given_id`. `in_place` adds a key
 //! or an upsert. `claim` puts nodes beside a write, which store its `read_fields` and give the webhook its `response`. `logic` adds what
 //! they share, with the nodes of `tables`. `tools` moves the write of a model's tool to where it can have a claim, after `old_http_tool`
 //! has translated n8n's first kind. All edit the file through `canvas`, `parameters` and `expressions`.
@@ -8,6 +9,7 @@
 mod assembly;
 mod canvas;
 mod claim;
+mod dependence;
 mod event_id;
 mod expressions;
 mod given_id;
@@ -50,6 +52,7 @@ pub(crate) struct RepeatedWrite {
     pub(crate) site: Site,
     pub(crate) how: Repetition,
     pub(crate) key: Option<ProviderKey>,
+    pub(crate) is_payment: bool,
     /// The field and the value by which a response without an error says that its payment was declined.
     pub(crate) decline_field: Option<[String; 2]>,
     /// The nodes that made one item of several.

@@ -9,6 +9,7 @@ use twox_hash::XxHash3_128;
 use super::assembly::Assembly;
 use super::canvas::{Canvas, name, typed};
 use super::claim::{Claim, HOLD_MINUTES, Jobs};
+use super::dependence::stale_result;
 use super::event_id::{self, EventId, EventIds};
 use super::expressions::reference;
 use super::given_id::{self, GivenId};
@@ -25,6 +26,7 @@ struct Planner<'p> {
     workflows: &'p WorkflowSet,
     workflow: usize,
     guards: Guards<'p>,
+    repeated: &'p [RepeatedWrite],
     /// The id that the user has given for each trigger.
     given: BTreeMap<&'p str, &'p GivenId>,
     plan: Assembly,
@@ -59,6 +61,7 @@ impl WorkflowSet {
             workflows: self,
             workflow,
             guards,
+            repeated,
             given: given_id::by_trigger(self, guards, repeated, &options.ids)?,
             plan: Assembly {
                 canvas: Canvas {
@@ -122,13 +125,15 @@ impl Planner<'_> {
                 self.claim_calls(tool);
             }
         }
-        let ids = match (ids, merger) {
-            (_, Some(merger)) if runs_again => {
-                let why = format!(
-                    "{} makes one item of several rows, and a claim on one row would swallow the others. \
-                     Write each row by itself, or mark the rows first",
-                    in_quotes(merger)
-                );
+        let obstacle = merger.map(|merger| {
+            format!(
+                "{} makes one item of several rows, and a claim on one row would swallow the others. \
+                 Write each row by itself, or mark the rows first",
+                in_quotes(merger)
+            )
+        });
+        let ids = match (ids, obstacle.or_else(|| stale_result(self.guards, self.repeated, node))) {
+            (_, Some(why)) if runs_again => {
                 self.plan.decline(node, &why);
                 return Ok(());
             }
@@ -136,9 +141,12 @@ impl Planner<'_> {
             (Err(unclear), None) if runs_again => Err(unclear),
             _ => Ok(None),
         };
+        let (own, needs_id) = (self.guards.graph.get(node), !matches!(ids, Ok(None)));
+        // Behind a claim, a node goes on after an error, and n8n then retries it only if its first item has failed.
+        let has_list = matches!(&ids, Ok(Some(ids)) if ids.are_per_item() || self.may_fan_out(ids, node));
+        let loses_retries = has_list && own.retries() && !own.continues_on_error() && !self.comes_again(all[0], own);
         let key = all.iter().find_map(|one| one.key.as_ref());
-        let needs_id = !matches!(ids, Ok(None));
-        let key = key.filter(|key| is_own && self.add_key(node, key, needs_id));
+        let key = key.filter(|key| is_own && !loses_retries && self.add_key(node, key, needs_id));
         if key.is_none() && !self.turn_off_retries(all, needs_id) {
             return Ok(());
         }

@@ -54,26 +54,25 @@ function listJobs(calls, open) {
     const row = open.find(row => row.job === job.job && row.state === 'review' && minutesSince(row) < keyMinutes);
     if (!row) return { ...job, values: { ...values, claimedAt: new Date().toISOString(), reported: false } };
     const known = JSON.parse(row.results || '[]');
-    const results = job.items.map((_, at) => (Array.isArray(known[at]) ? known[at] : { ...known[at], isUnsure: true }));
+    /** @type {(at: number) => Json} */
+    const entryAt = at => (Array.isArray(known[at]) ? known[at] : { ...known[at], isUnsure: true });
+    const results = Array.from({ length: known.some(Array.isArray) ? known.length : job.items.length }, (_, at) => entryAt(at));
     return { ...job, row, values: { ...values, results: JSON.stringify(results) } };
   });
 }
 
-/** @type {(call: Json) => 'declined' | 'refused' | 'not now' | undefined} */
+/** @type {(call: Json) => 'declined' | 'refused' | undefined} */
 function refusalOf({ failed, isDeclined, error, status }) {
   // Says whether a write has certainly had no effect. Most nodes give only the message of their error.
   if (!failed) return isDeclined ? 'declined' : undefined;
   const code = Number(status) || Number(/^(?:request failed with status code )?([45]\d\d)\b/i.exec(error)?.[1]);
   if (code === 402 || (!code && /^payment required/i.test(error))) return 'declined';
-  if (code === 429) return 'not now';
   // After a 408 or a 409, an earlier request may still be at work.
   if (code >= 400) return code < 500 && code !== 408 && code !== 409 ? 'refused' : undefined;
-  const notNow = [
+  const refused = [
     /too many requests|try spacing your requests/i,
     /refused the connection|ECONNREFUSED|connection cannot be established|ENOTFOUND|EAI_AGAIN/i,
-  ];
-  if (notNow.some(pattern => pattern.test(error))) return 'not now';
-  const refused = [
+    /needs to be reconnected|unable to sign without access token|OAuth credentials not connected/i,
     /^(bad request|authorization failed|unauthorized|forbidden|not found|method not allowed|your request is invalid)/i,
     /^(invalid email address|the resource you are requesting could not|slack error response(?!.*(internal|fatal|timeout)))/i,
     /recipients were rejected|^(invalid login|mail command failed|data command failed|no recipients defined)/i,
@@ -84,7 +83,7 @@ function refusalOf({ failed, isDeclined, error, status }) {
 /** @type {(calls: Json[], open: Json[]) => Json[]} */
 function decideOutcomes(calls, open) {
   // A job is done once each of its items has a result, and free again if the others were refused. Otherwise a person must review it.
-  const { sent, onError, item, execution, write, run, isAlone, kept, retries } = calls[0];
+  const { sent, onError, item, execution, write, run, isAlone, kept, retries, comesOnce } = calls[0];
   if (item.ackdrop) {
     // These items were not written, so their rows are only read.
     const jobs = new Set(calls.map(call => call.item.ackdrop.job).filter(Boolean));
@@ -114,10 +113,10 @@ function decideOutcomes(calls, open) {
       if (!failure) return own.map(stored);
       const refusal = own.length > 1 && !isAllRefused ? undefined : refusalOf(failure);
       const [attempt, error] = [before?.attempt ?? 0, String(failure.error ?? '').slice(0, 200)];
-      // Only a decline shows that an earlier request with the same key has had no effect either.
-      if (!refusal || (before?.isUnsure && refusal !== 'declined')) return { attempt, error };
-      // A key replays its refusal, so the next attempt needs another. But a try before a 429 may have taken effect.
-      return { attempt: attempt + Number(refusal !== 'not now' || !retries), error, refusedBy: row.holder };
+      // Only a decline shows that an earlier try with the same key has had no effect either.
+      const isDefinite = refusal === 'declined' || (refusal && !retries && !before?.isUnsure);
+      // A key replays its refusal, so the next attempt needs another. A job that never comes again needs a person.
+      return isDefinite && !comesOnce ? { attempt: attempt + 1, error, refusedBy: row.holder } : { attempt, error };
     });
     const isFree = results.every(entry => Array.isArray(entry) || entry?.refusedBy === row.holder);
     const state = results.every(Array.isArray) ? 'done' : isFree ? 'retry' : 'review';
@@ -196,6 +195,10 @@ function replyToClaim(calls, jobs, found, rows) {
     const results = JSON.parse(row.results || '[]');
     /** @type {number[]} */
     const positions = items;
+    if (isWon && results.some(Array.isArray) && results.length !== positions.length) {
+      // Its job stays pending, so that a person learns of it.
+      throw new Error(`"${job}" is partly done and now has other items, so it is unclear which are left`.replaceAll(':', ''));
+    }
     const isRepeat = positions.every((_, position) => Array.isArray(results[position]));
     // The owner lets the workflow go on after any error of this write, so also while a person looks into it.
     const goesOn = row.state === 'review' && onError === 'continueRegularOutput';

@@ -29,6 +29,7 @@ fn repeating(file: &Value, writes: &[(&str, Repetition)]) -> Findings {
             header: "Idempotency-Key".to_owned(),
             life: Duration::from_hours(24),
         }),
+        is_payment: *write == "Charge",
         decline_field: None,
         mergers: BTreeSet::new(),
     });
@@ -236,4 +237,26 @@ fn a_file_that_e21226d9_repaired_is_recognised_and_its_original_gets_the_same_ta
             .clone()
     };
     assert_eq!(table(&new), table(&Graph::new("", &old)));
+}
+
+#[test]
+fn no_claim_keeps_what_a_new_attempt_must_replace() {
+    let declined = |file: &Value| repair(file, &ORDER).0.declined.join(" ");
+    let mut order = file("repairs/order");
+    order["nodes"][1]["retryOnFail"] = json!(false);
+    order["nodes"][1]["onError"] = json!("continueRegularOutput");
+    assert!(
+        declined(&order).contains(r#""Send receipt" is not repaired, because it also runs with a failure of "Charge""#)
+    );
+    order["nodes"][2]["parameters"]["text"] = json!("Thanks");
+    assert_eq!(declined(&order), "");
+
+    // The email stands for a write whose result the payment reads, such as a new customer with the card.
+    let mut order = file("repairs/order");
+    let to = |node: &str| json!({"main": [[{"node": node, "type": "main", "index": 0}]]});
+    order["connections"] = json!({"Order": to("Send receipt"), "Send receipt": to("Charge"), "Charge": to("Respond")});
+    assert!(declined(&order).contains(r#"the payment "Charge" uses its result"#));
+    order["nodes"][1]["parameters"] =
+        json!({"resource": "charge", "operation": "create", "source": "={{ $('Order').item.json.body.card }}"});
+    assert_eq!(declined(&order), "");
 }
