@@ -457,3 +457,21 @@ fn a_drill_whose_only_scenario_found_no_place_does_not_pass() {
     outcome.judge_again(|_| {});
     expect(&outcome, "inconclusive", &["No scenario was tried"]);
 }
+
+#[test]
+fn a_call_on_which_the_verdict_depends_is_not_said_to_decide_nothing() {
+    fn calls_unknown_route(run: Run) -> Run {
+        let mut run = run.sends_receipt();
+        let request = Arc::make_mut(run.requests.last_mut().unwrap());
+        (request.unmodelled, request.summary.modelled) = (vec![crate::ledger::UNKNOWN_ROUTE.to_owned()], false);
+        request.summary.changes[0].action = crate::ledger::summary::Action::Unknown;
+        run
+    }
+    let says_so = |run: Run, verdict: &str| {
+        let outcome = outcome(baseline(calls_unknown_route), vec![("1:no-answer", run)]);
+        expect(&outcome, verdict, &[]).to_string().contains("decides nothing")
+    };
+    let once = calls_unknown_route(run(3)).loses_response();
+    assert!(says_so(once.clone(), "safe"));
+    assert!(!says_so(calls_unknown_route(once), "inconclusive"));
+}

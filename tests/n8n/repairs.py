@@ -116,7 +116,7 @@ class Repairs(Verdicts):
         expect("the trigger", nodes["Order"], before["nodes"][0])
         expect("the email", nodes["Send receipt"]["parameters"], before["nodes"][2]["parameters"])
         beside = [name for name in nodes if name.endswith(" Send receipt")]
-        expect("the nodes beside the email", beside, [f"{verb} Send receipt" for verb in ("Claim", "Route", "Record", "Stop")])
+        expect("the nodes beside the email", beside, [f"{verb} Send receipt" for verb in ("Claim", "Route", "Record", "Stop", "Unfinished")])
         expect("places that two nodes share", len({tuple(node["position"]) for node in nodes.values()}), len(nodes))
         expect("traces of the copy", [word for word in ("127.0.0.1", '"ackdrop: ', "{run}") if word in output.read_text()], [])
         for title in ("Before: ", "After: ", "Two different events both get through", "<title>Claim Charge</title>", "<details"):

@@ -30,14 +30,16 @@ pub(crate) fn assumptions(outcome: &DrillOutcome) -> Vec<String> {
     let harmless = distinct(harmless.map(|request| request.summary.endpoint.replace(&baseline.run.id, "*")));
     let harmless = (!harmless.is_empty()).then(|| format!("harmless to repeat: {}", and(&harmless)));
     let open = OpenCalls::of(&baseline.run, &baseline.assumptions);
-    let decides = |endpoint: &str| {
-        let mut doubts = outcome
-            .results
-            .iter()
-            .filter_map(|result| result.judgement.doubt.as_ref());
-        doubts.any(|doubt| matches!(doubt, Doubt::Unmodelled(call) if masked(&call.endpoint) == masked(endpoint)))
-    };
-    let unread = open.harmless().filter(|endpoint| !decides(endpoint));
+    let doubts = outcome
+        .results
+        .iter()
+        .filter_map(|result| result.judgement.doubt.as_ref());
+    let decisive = doubts.filter_map(|doubt| match doubt {
+        Doubt::Unmodelled(call) => Some(masked(&call.endpoint)),
+        doubt => Some(masked(&baseline.calls.get(doubt.call()?)?.request.summary.endpoint)),
+    });
+    let decisive = distinct(decisive);
+    let unread = open.harmless().filter(|endpoint| !decisive.contains(&masked(endpoint)));
     let unread = distinct(unread.map(|endpoint| endpoint.replace(&baseline.run.id, "*")));
     let unread =
         (!unread.is_empty()).then(|| format!("not modelled, and its response decides nothing: {}", and(&unread)));

@@ -1,9 +1,12 @@
 //! Whether a repaired workflow does the same as its original when nothing fails. Pure functions.
 
+use serde_json::Value;
+
 use crate::drill::outcome::CallName;
 use crate::drill::verdict::{Baseline, Effect, Expected, KEY_FIELD, pair};
+use crate::drill::wording::distinct;
 use crate::ledger::summary::Category;
-use crate::n8n::model::{Change, ChangeKind};
+use crate::n8n::model::{Change, ChangeKind, Graph};
 use crate::terminal::printable;
 
 /// The most characters of a value that a difference shows.
@@ -19,8 +22,21 @@ pub(super) fn differences(old: &Baseline, new: &Baseline) -> Vec<String> {
 }
 
 /// Returns whether a change keeps a node from running with its own expressions.
-pub(super) fn uses_samples(change: &Change) -> bool {
+fn uses_samples(change: &Change) -> bool {
     change.replaces_node() || matches!(change.kind, ChangeKind::FixedValues(_) | ChangeKind::Forced)
+}
+
+/// Names the nodes that a repair has changed, and whose own expressions its drills have not run.
+pub(super) fn unproven<'c>(
+    original: &Value,
+    repaired: &Value,
+    changes: impl Iterator<Item = &'c Change>,
+) -> Vec<String> {
+    let [original, repaired] = [original, repaired].map(|file| Graph::new("", file));
+    let is_changed = |name: &str| !original.get(name).behaves_like(repaired.get(name));
+    let unproven = changes.filter(|change| uses_samples(change) && is_changed(&change.node));
+    let advice = "Pin an item with real values to the nodes before it, or test it by hand.";
+    distinct(unproven.map(|change| format!("{change}. {advice}")))
 }
 
 /// Names the stubs that only the repaired workflow has needed. They would hide what the repair has broken.

@@ -13,10 +13,8 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 pub(crate) use self::harm::{Harm, Rule};
-use crate::drill::wording::distinct;
 use crate::n8n::N8nError;
 use crate::n8n::drill::{Series, SeriesResult};
-use crate::n8n::model::Graph;
 
 /// How a repaired workflow differs from its original.
 #[derive(Debug, Default)]
@@ -75,13 +73,9 @@ impl Differences {
         Ok(differences)
     }
 
-    /// Notes the changed nodes whose own expressions no drill has run.
     pub(crate) fn note_unproven(&mut self, original: &Value, repaired: &Value, after: &SeriesResult) {
-        let [original, repaired] = [original, repaired].map(|file| Graph::new("", file));
-        let is_changed = |name: &str| !original.get(name).behaves_like(repaired.get(name));
         let changes = after.triggers.iter().flat_map(|drilled| &drilled.workflow.changes);
-        let unproven = changes.filter(|change| fault_free::uses_samples(change) && is_changed(&change.node));
-        self.unproven = distinct(unproven.map(|change| format!("{change}.")));
+        self.unproven = fault_free::unproven(original, repaired, changes);
     }
 
     pub(crate) fn has_harm(&self) -> bool {

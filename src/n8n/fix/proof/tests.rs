@@ -1,10 +1,14 @@
 //! The rules of the proof, on runs that are written down here.
 
+use serde_json::json;
+
+use super::fault_free::{further_stubs, unproven};
 use super::harm::{Comparison, Rule};
 use crate::drill::observed::{EndKind, Run, TriggerEnd, TryReason};
 use crate::drill::tests::{baseline, outcome, run};
 use crate::drill::verdict::ScenarioResult;
 use crate::ledger::Outcome;
+use crate::n8n::model::{Change, ChangeKind};
 
 /// Ends the latest try with an error that its sender sees.
 fn fails(mut run: Run) -> Run {
@@ -98,4 +102,14 @@ fn a_notice_of_the_failure_does_not_stand_in_for_the_usual_message() {
         [Rule::StillFinishes]
     );
     assert_eq!(broken_rules("1:rate-limited", Some(notice()), notice()), []);
+}
+
+#[test]
+fn a_node_on_sample_values_proves_no_change_to_it_and_must_not_hide_one() {
+    let file = |to: &str| json!({"nodes": [{"name": "Mail", "type": "mail", "parameters": {"to": to}}]});
+    let changes = [Change::new("Mail", ChangeKind::FixedValues("no recipient".to_owned()))];
+    assert_eq!(unproven(&file("a"), &file("a"), changes.iter()), [""; 0]);
+    assert!(unproven(&file("a"), &file("b"), changes.iter())[0].contains("writes sample values"));
+    assert_eq!(further_stubs(&changes, &changes), [""; 0]);
+    assert!(further_stubs(&[], &changes)[0].starts_with("Only after the repair"));
 }

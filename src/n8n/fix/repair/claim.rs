@@ -118,7 +118,7 @@ impl Claim {
             Unfinished::Skip => return,
             Unfinished::NextBatch(batches) => batches.to_owned(),
             Unfinished::Fail => end,
-            Unfinished::Respond => response::unavailable(canvas, (x - STEP, y)),
+            Unfinished::Respond => response::unavailable(canvas, &format!("Unfinished {write}"), (x - STEP, y)),
         };
         canvas.connect(route, 2, &next, 0);
     }

@@ -3,9 +3,11 @@
 use super::canvas::{name, service};
 use super::expressions::{literal, reference};
 use super::given_id::{GivenId, UNSTABLE};
+use crate::drill::wording::{and, distinct, in_quotes};
 use crate::n8n::analysis::{ABSENT, Guards, access, is_fork, uses_server};
-use crate::n8n::model::{Node, Step, TriggerKind, list, text};
+use crate::n8n::model::{FieldReference, Node, Step, TriggerKind, field_references, list, text};
 use crate::n8n::prepare::{conditions, is_id_word, read_paths, required_fields};
+use crate::terminal::printable;
 use crate::text::name_words;
 
 /// Entities whose ID is unique per event. A customer, a chat or a product is in many events.
@@ -97,6 +99,24 @@ impl EventIds {
             .iter()
             .any(|id| id.source != self.all[0].source)
             .then(|| cases.collect::<String>() + "''")
+    }
+
+    /// Names the fields of the ids for a person: `body.order of "Order"`.
+    pub(super) fn description(&self) -> String {
+        let field = |read: FieldReference| {
+            let path = printable(accessor(&read.path).trim_start_matches('.'));
+            read.node
+                .map_or_else(|| path.clone(), |node| format!("{path} of {}", in_quotes(&node)))
+        };
+        let one = |id: &EventId| {
+            let fields = distinct(field_references(&id.expression.as_str().into()).into_iter().map(field));
+            if fields.is_empty() {
+                printable(&id.expression)
+            } else {
+                and(&fields)
+            }
+        };
+        self.all.iter().map(one).collect::<Vec<_>>().join(" or ")
     }
 
     pub(super) fn are_per_item(&self) -> bool {

@@ -103,14 +103,6 @@ impl GivenWorkflow {
     }
 }
 
-/// Returns the script of an id without the check that an id of several parts has.
-pub(super) fn without_check(script: &str) -> &str {
-    let joined = script
-        .split_once(".join('') ? ")
-        .and_then(|(_, rest)| rest.strip_suffix(" : undefined)"));
-    joined.unwrap_or(script)
-}
-
 /// Says which of the given ids is for which trigger. Each may have other fields, so an id that names no node is only for triggers of one
 /// kind that lead to one write, and not for a trigger with a clear id while another lacks one.
 pub(super) fn by_trigger<'p>(

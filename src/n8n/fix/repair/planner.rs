@@ -11,7 +11,6 @@ use super::canvas::{Canvas, name, typed};
 use super::claim::{Claim, HOLD_MINUTES, Jobs};
 use super::dependence::stale_result;
 use super::event_id::{self, EventId, EventIds};
-use super::expressions::reference;
 use super::given_id::{self, GivenId};
 use super::in_place::{self, KEY_OF_CLAIM, KEY_OF_EXECUTION};
 use super::response::still_waits;
@@ -333,7 +332,7 @@ impl Planner<'_> {
         let interval = |id: &EventId| longest_interval(self.guards.graph.get(&id.trigger));
         let gap = ids.all.iter().filter_map(interval).max().unwrap_or(Duration::ZERO);
         let safe_retries = key.map(|key| key.life / 2).filter(|time| gap < *time);
-        let mut text = format!("has a claim, so it runs once for each {}", shown(&ids));
+        let mut text = format!("has a claim, so it runs once for each {}", ids.description());
         if let Some(time) = safe_retries {
             text += &format!(", and tries an unknown outcome again only within {}", time_span(time));
         }
@@ -378,17 +377,4 @@ impl RepeatedWrite {
             "{branch}. Put an If on that branch which lets only a refusal through, such as a 429, and run this command again"
         ))
     }
-}
-
-/// Names the ids: `body.order of "Order"`, or else their expressions.
-fn shown(ids: &EventIds) -> String {
-    let one = |id: &EventId| {
-        let script = given_id::without_check(&id.expression);
-        let starts = [".first().json.", ".item.json."].map(|item| reference(&id.source) + item);
-        match starts.iter().find_map(|start| script.strip_prefix(start)) {
-            Some(path) if !path.contains([' ', '(']) => format!("{} of {}", printable(path), in_quotes(&id.source)),
-            _ => printable(script),
-        }
-    };
-    ids.all.iter().map(one).collect::<Vec<_>>().join(" or ")
 }

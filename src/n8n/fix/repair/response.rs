@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::canvas::{Canvas, Point, STEP, name, node};
+use super::canvas::{Canvas, Point, STEP, node};
 use crate::n8n::analysis::is_fork;
 use crate::n8n::model::{Graph, Node, fields_of};
 
@@ -55,13 +55,9 @@ pub(super) fn for_unfinished<'g>(graph: &Graph, write: &str) -> Unfinished<'g> {
     }
 }
 
-/// Returns the name of the node that responds with a 503. If there is none yet, adds it below this point.
-pub(super) fn unavailable(canvas: &mut Canvas, point: Point) -> String {
-    let is_it = |node: &&Value| node["parameters"]["responseBody"] == UNAVAILABLE;
-    if let Some(known) = canvas.nodes().find(is_it) {
-        return name(known).to_owned();
-    }
-    let name = canvas.free_name("Respond: not finished");
+/// Adds a node below a point that responds with a 503, and returns its name.
+pub(super) fn unavailable(canvas: &mut Canvas, name: &str, point: Point) -> String {
+    let name = canvas.free_name(name);
     let parameters = json!({"respondWith": "json", "responseBody": UNAVAILABLE, "options": {"responseCode": 503}});
     canvas.add(responder(&name, &parameters), canvas.place_below(point));
     name
@@ -94,7 +90,7 @@ pub(super) fn respond_by_node(canvas: &mut Canvas, write: &str) -> Option<()> {
     canvas.add(responder(&end, &json!({"options": {}})), (x + STEP, y));
     canvas.connect(last, 0, &end, 0);
     // As the lowest branch it runs last. So the sender still sees an error if a node gives no item.
-    let fallback = unavailable(canvas, (canvas.position(row[1]).0, lowest));
+    let fallback = unavailable(canvas, "Respond if no item", (canvas.position(row[1]).0, lowest));
     canvas.connect(webhook.name(), 0, &fallback, 0);
     canvas.edit(webhook.name(), |node| {
         node["parameters"]["responseMode"] = json!("responseNode");

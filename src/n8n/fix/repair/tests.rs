@@ -253,6 +253,7 @@ fn no_claim_keeps_what_a_new_attempt_must_replace() {
 
     // The email stands for a write whose result the payment reads, such as a new customer with the card.
     let mut order = file("repairs/order");
+    order["nodes"][2]["parameters"]["text"] = json!("Thanks");
     let to = |node: &str| json!({"main": [[{"node": node, "type": "main", "index": 0}]]});
     order["connections"] = json!({"Order": to("Send receipt"), "Send receipt": to("Charge"), "Charge": to("Respond")});
     assert!(declined(&order).contains(r#"the payment "Charge" uses its result"#));

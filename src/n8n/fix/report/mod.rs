@@ -17,6 +17,8 @@ use crate::drill::verdict::Verdict;
 use crate::drill::wording::{and, distinct, in_quotes};
 use crate::n8n::drill::CREDENTIAL_REMARK;
 
+const BY_HAND: &str =
+    "Repair what remains by hand. `ackdrop fix ORIGINAL --compare YOURS` puts your version through this proof.";
 /// What introduces the SQL for a table in PostgreSQL.
 const CREATE_TABLE: &str = "If the workflow's role may not create tables, run this as one that may:";
 
@@ -271,15 +273,13 @@ impl RepairReport {
                 .filter(|(label, _)| *label == CREDENTIAL_REMARK)
                 .map(|(_, text)| text.clone()),
         );
+        let notes = match self.result() {
+            RepairResult::Rejected => vec![BY_HAND.to_owned()],
+            _ => self.repair.notes.clone(),
+        };
         unreached
             .into_iter()
-            .chain(
-                self.repair
-                    .notes
-                    .iter()
-                    .filter(|_| self.result() != RepairResult::Rejected)
-                    .cloned(),
-            )
+            .chain(notes)
             .chain(substitutions.iter().map(|text| format!("{CREDENTIAL_REMARK}: {text}")))
             .chain(assumed.iter().map(|text| format!("Assumed: {text}")))
             .chain((!untried.is_empty()).then(|| format!("Not tried: {}", untried.join("; "))))
