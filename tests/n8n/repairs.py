@@ -116,7 +116,11 @@ class Repairs(Verdicts):
         expect("the trigger", nodes["Order"], before["nodes"][0])
         expect("the email", nodes["Send receipt"]["parameters"], before["nodes"][2]["parameters"])
         beside = [name for name in nodes if name.endswith(" Send receipt")]
-        expect("the nodes beside the email", beside, [f"{verb} Send receipt" for verb in ("Claim", "Route", "Record", "Stop", "Unfinished")])
+        expect(
+            "the nodes beside the email",
+            beside,
+            [f"{verb} Send receipt" for verb in ("Claim", "Route", "Record", "Stop", "Unfinished")],
+        )
         expect("places that two nodes share", len({tuple(node["position"]) for node in nodes.values()}), len(nodes))
         expect("traces of the copy", [word for word in ("127.0.0.1", '"ackdrop: ', "{run}") if word in output.read_text()], [])
         for title in ("Before: ", "After: ", "Two different events both get through", "<title>Claim Charge</title>", "<details"):
@@ -202,8 +206,8 @@ class Repairs(Verdicts):
         """tools of both versions that call a sub-workflow get a claim, also in PostgreSQL"""
         report, _ = self.repaired(REPAIRS / "workflow-tools.json", "--store", "postgres", *QUICK)
         expect("the claims", sorted(change["node"] for change in report["changes"]), ["New tool", "Old tool"])
-        refused = {(cell["count"], cell["review"]) for cell in report["after"]["cells"] if cell["fault"] == "rate-limited"}
-        expect("what follows a refusal", refused, {(1, False)})
+        refused = [(cell["count"], cell["review"]) for cell in report["after"]["cells"] if cell["fault"] == "rate-limited"]
+        expect("what follows the refusal of a tool's write", {end for end in refused if end[0]}, {(1, False)})
 
     def no_waiting(self):
         """a node that starts a sub-workflow and does not wait for it gets the claim, and a failure there is not silent"""

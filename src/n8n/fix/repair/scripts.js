@@ -1,4 +1,5 @@
-// The Code nodes of the claim logic. Each gets the body of a function and the functions that it calls. `{…}` stands for a node's name.
+// The Code nodes of the claim logic. Each gets the body of an exported function, and the functions that follow it.
+// `{…}` stands for the name of a node.
 
 /** @typedef {any} Json */
 /** @typedef {{ json: Json, binary?: object, index?: number | string, pairedItem?: number | { item: number } }} Item */
@@ -82,7 +83,7 @@ function refusalOf({ failed, isDeclined, error, status }) {
 
 /** @type {(calls: Json[], open: Json[]) => Json[]} */
 function decideOutcomes(calls, open) {
-  // A job is done once each of its items has a result, and free again if the others were refused. Otherwise a person must review it.
+  // A job is done once each of its items has a result, and free again if the others were refused. Otherwise it needs a review.
   const { sent, onError, item, execution, write, run, isAlone, kept, retries, comesOnce } = calls[0];
   if (item.ackdrop) {
     // These items were not written, so their rows are only read.
@@ -150,7 +151,8 @@ function replyToRecord(calls, jobs, found) {
     // This item takes the caller's error output, which ends the execution.
     const unsure = jobs.filter(job => job.values.state === 'review').map(job => job.job).join('; ');
     const error = failed.error || `"${write}" failed`;
-    return [paired({ error: unsure ? `"${write}" may have taken effect (${error}). In review: ${unsure}` : error }, calls.indexOf(failed))];
+    const message = unsure ? `"${write}" may have taken effect (${error}). In review: ${unsure}` : error;
+    return [paired({ error: message }, calls.indexOf(failed))];
   }
   /** @type {(stored: Json) => Json[]} */
   const resultsOf = ({ results, job, position }) => {
@@ -180,8 +182,8 @@ function replyToClaim(calls, jobs, found, rows) {
   if (jobs.some(job => job.isHeld)) {
     throw new Error('Not run, because an earlier call of this tool may have taken effect. Do not repeat it. It is in review');
   }
-  // `index` is the only place for a value beside an item's fields. A key is made of it, and by it Record knows that a failed node has
-  // passed its input on.
+  // `index` is the only place for a value beside an item's fields. A key is made of it, and by it Record knows that a failed
+  // node has passed its input on.
   /** @type {Item[]} */
   const replies = calls.map(({ item, binary }, index) => ({ ...paired(item, index, binary), index }));
   const awaited = new Map();
