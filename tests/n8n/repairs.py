@@ -37,8 +37,6 @@ KNOWN = {
     # The first version of the node needs a sheet whose header has the fields of its item, of which one is undefined.
     REPAIRS / "old-sheet.json": {"claim"},
     REPAIRS / "rows.json": {"claim"},
-    # Its second item reads a position that the webhook lacks. That email must still fail, and not go out without the value.
-    REPAIRS / "too-few-items.json": {"claim"},
     # Google Tasks is not modelled, and only the model gets what its tools list.
     REPAIRS / "tool-reads.json": {"claim"},
     # If its login fails, n8n passes the node's input on as if it were the result.
@@ -165,6 +163,11 @@ class Repairs(Verdicts):
         own = [node for node in json.loads(output.read_text())["nodes"] if not node["name"].startswith("Record ")]
         expect("the nodes that read by position", [node["name"] for node in own if re.search(r"[^.]\$node\[", str(node))], [])
 
+    def too_few_items(self):
+        """an email that reads a position which the webhook lacks still fails, and keeps a refused one of its job in review"""
+        _, report, _ = self.fix(REPAIRS / "too-few-items.json", *QUICK)
+        expect("what fails", [name for name, part in report["proof"].items() if not part["holds"]], ["still_finishes"])
+
     def constant_id(self):
         """the proof rejects a claim on a constant"""
         done, report, output = self.fix(REPAIRS / "order.json", "--id", "'same'", *QUICK)
@@ -210,8 +213,9 @@ class Repairs(Verdicts):
         expect("what follows the refusal of a tool's write", {end for end in refused if end[0]}, {(1, False)})
 
     def no_waiting(self):
-        """a node that starts a sub-workflow and does not wait for it gets the claim, and a failure there is not silent"""
-        report, _ = self.repaired(REPAIRS / "no-waiting.json", "--id", "$json.body.order", *QUICK)
+        """a claim on a node that does not wait for its sub-workflow cannot learn of a rejected email, so it is rejected"""
+        _, report, _ = self.fix(REPAIRS / "no-waiting.json", "--id", "$json.body.order", *QUICK)
+        expect_in("the proof", "1:recipient-rejected", str(report["proof"]["still_finishes"]["against"]))
         expect("the repairs", [(change["node"], change["repair"]) for change in report["changes"]], [("Start job", "claim")])
         expect("whether an email that never arrives is reported", reviews(report["before"], 1)["never-arrived"], True)
 
@@ -351,6 +355,7 @@ def main():
         "ids",
         "outbox",
         "expressions",
+        "too_few_items",
         "constant_id",
         "mcp_server",
         "mcp_agent",
