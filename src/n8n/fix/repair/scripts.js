@@ -50,7 +50,7 @@ function listJobs(calls, open) {
   });
   const { execution, write, run, keyMinutes } = calls[0];
   return [...jobs.values()].map(job => {
-    const values = { state: 'pending', holder: `${execution}/${write}/${run}`, items: JSON.stringify(job.items) };
+    const values = { state: 'pending', holder: [execution, write, run].join('/'), items: JSON.stringify(job.items) };
     // While the service still knows its key, a job in review can safely be tried again.
     const row = open.find(row => row.job === job.job && row.state === 'review' && minutesSince(row) < keyMinutes);
     if (!row) return { ...job, values: { ...values, claimedAt: new Date().toISOString(), reported: false } };
@@ -100,7 +100,7 @@ function decideOutcomes(calls, open) {
   /** @type {(call: Json) => Json} */
   const stored = ({ item }) => (kept ? Object.fromEntries(Object.entries(item).filter(([name]) => kept.includes(name))) : item);
 
-  return open.filter(row => row.holder === `${execution}/${write}/${run}`).flatMap(row => {
+  return open.filter(row => row.holder === [execution, write, run].join('/')).flatMap(row => {
     /** @type {number[]} */
     const items = JSON.parse(row.items ?? '[]');
     if (!items.some(index => sent.includes(index))) return [];
