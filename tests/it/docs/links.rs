@@ -111,3 +111,11 @@ fn the_readme_leads_from_drill_to_fix_and_the_manual_shows_both_canvases() {
     let (_, after_first) = manual.split_once("](images/fix-before.png)").unwrap();
     assert!(after_first.contains("](images/fix-after.png)"));
 }
+
+#[test]
+fn the_page_on_repairs_is_short_and_has_a_sample_run() {
+    let manual = include_str!("../../../docs/n8n-fix.md");
+    let words = manual.split_whitespace().count();
+    assert!(words <= 1200, "{words}");
+    assert!(manual.contains("\n$ ackdrop fix ") && manual.contains("\n✓ Repaired"));
+}

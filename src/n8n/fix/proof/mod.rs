@@ -29,6 +29,8 @@ pub(crate) struct Differences {
     pub(crate) reviews: BTreeMap<String, Vec<String>>,
     /// The changed nodes that ran on sample values, each as the drill describes that.
     pub(crate) unproven: Vec<String>,
+    /// The scenarios that only one of the two workflows has played.
+    pub(crate) not_compared: Vec<String>,
     /// The number of scenarios in which the repaired workflow was judged.
     pub(crate) scenarios: usize,
 }

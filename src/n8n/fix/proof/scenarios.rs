@@ -30,8 +30,10 @@ impl Differences {
         // A second fault needs a way to recovery, which the repair may have removed.
         let lacking = before.iter().filter_map(|result| to_new(result.name));
         let lacking = lacking.filter(|name| name.second.is_none() && find(&after, *name).is_none());
-        let lacking = lacking.collect();
-        after.extend(play(series, new, lacking).await?);
+        let lacking: Vec<_> = lacking.collect();
+        after.extend(play(series, new, lacking.clone()).await?);
+        let unplayed = lacking.into_iter().filter(|name| find(&after, *name).is_none());
+        self.not_compared.extend(unplayed.map(|name| name.to_string()));
 
         let compared = |after| Comparison {
             original: old_baseline,
@@ -49,6 +51,7 @@ impl Differences {
         for result in &after {
             let before = to_old(result.name).and_then(|name| find(&before, name));
             if before.is_none() && result.name.second.is_some() {
+                self.not_compared.push(result.name.to_string());
                 continue;
             }
             let comparison = Comparison {

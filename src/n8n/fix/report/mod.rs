@@ -181,7 +181,7 @@ impl RepairReport {
                 ),
             ]);
         }
-        let statement = "Each changed node ran with its own expressions.";
+        let statement = "No changed node was replaced by sample values.";
         parts.push(part(
             "no_samples",
             statement,
@@ -280,10 +280,16 @@ impl RepairReport {
         unreached
             .into_iter()
             .chain(notes)
+            .chain(self.not_compared())
             .chain(substitutions.iter().map(|text| format!("{CREDENTIAL_REMARK}: {text}")))
             .chain(assumed.iter().map(|text| format!("Assumed: {text}")))
             .chain((!untried.is_empty()).then(|| format!("Not tried: {}", untried.join("; "))))
             .collect()
+    }
+
+    fn not_compared(&self) -> Option<String> {
+        let names = distinct(self.after.as_ref()?.1.not_compared.clone());
+        (!names.is_empty()).then(|| format!("Not compared, because only one file played it: {}", names.join(", ")))
     }
 
     fn changes(&self) -> Vec<String> {
