@@ -1,4 +1,4 @@
-//! Anthropic's API with the scripted model. See `docs/mocks.md`.
+//! Anthropic's API with the scripted model. See `docs/services.md`.
 
 mod error;
 mod message;

@@ -1,6 +1,19 @@
 //! What release d63206b did with a request: the names that it counted it under, and whether it mocked the host at all.
 //!
 //! `table` has that release's hosts and routes, and never changes. So a new route, host or mock needs no line here.
+//!
+//! Rules, assertions and the filters of `/_events` select a request by its present and its former names. `/_stats`,
+//! `/metrics`, the journal and drills show only the present ones, so nothing is counted twice. Examples, as provider,
+//! operation and effect:
+//!
+//! - Slack's `chat.postEphemeral` was `slack`, `others`, `request`.
+//! - A new HubSpot deal was `hubspot`, `post`, `request`.
+//! - An insert at `abc.supabase.co` was, with `--stand-in`, `abc-supabase-co`, `post` and one `request` for all its
+//!   rows.
+//!
+//! A name that both releases have selects the requests of both. A read by POST that counted as a write keeps its former
+//! effect for assertions, so Gemini's `countTokens` adds to `completion`. An order at `paypal` that is paid at once
+//! adds to `order`. A request that the mock now rejects is `refused` under both names.
 
 mod pattern;
 mod table;

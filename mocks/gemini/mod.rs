@@ -1,4 +1,4 @@
-//! Google's Gemini API with the scripted model. See `docs/mocks.md`.
+//! Google's Gemini API with the scripted model. See `docs/services.md`.
 
 mod content;
 mod embedding;

@@ -1,4 +1,13 @@
-//! Google's APIs: Sheets with memory, Gmail, Drive, Calendar, and the endpoint for access tokens. See `docs/mocks.md`.
+//! Google's APIs: Sheets with memory, Gmail, Drive, Calendar, and the endpoint for access tokens.
+//! See `docs/services.md`.
+//!
+//! - Requests without a route get `{}`, and count as `request` if they write.
+//! - A write to an unknown message, thread, label or file succeeds, unless the id was deleted or came from
+//!   `generateIds`. An unknown draft can only be deleted. Deleting an event again gets 410.
+//! - In Sheets, the first write to a range like `Sheet1!1:1` is a `header`. `USER_ENTERED` recognises only numbers and
+//!   booleans. Formatting, sorting and pasting change no cell and count as `sheet_update`; the last two are marked as
+//!   not modelled. `includeValuesInResponse` is ignored.
+//! - Spreadsheets are files in Drive too. Time zones follow their present rules, whatever the date.
 
 mod calendar;
 mod call;

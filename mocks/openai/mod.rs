@@ -1,4 +1,4 @@
-//! OpenAI's API with the scripted model. See `docs/mocks.md`.
+//! OpenAI's API with the scripted model. See `docs/services.md`.
 
 mod media;
 mod responses;

@@ -1,4 +1,8 @@
 //! The orders provider: an API in which the client's reference is unique, as with a unique constraint in a database.
+//!
+//! A key may be bare or quoted; a malformed or repeated one gets 400. Under a key, the order of fields and spacing do
+//! not matter. Responses that mean that nothing was executed (400, 401, 403, 405, 408, 413, 415, 429) are not saved.
+//! Decimals and integers beyond 64 bits are stored as doubles.
 
 mod key;
 mod order;

@@ -1,7 +1,16 @@
-//! The scripted model, which the mocks of all model providers share. It is no provider itself. See `docs/mocks.md`.
+//! The scripted model, which the mocks of all model providers share. It is no provider itself. See `docs/services.md`.
 //!
 //! A provider reads its request into a `prompt`, asks the `model` for its next turn, and renders that in its own format. `compatible` does so
 //! for OpenAI's format, which most providers speak besides their own, and `any_host` serves that at the hosts of the catch-all.
+//!
+//! - The model follows the tool choice. A single tool whose call is forced counts as a schema for the response.
+//!   Required arguments are null where the schema allows that.
+//! - In a drill, a UUID and each text or number whose name stands for an id carry the run's number, cut or wrapped to
+//!   fit the schema. A tool's other free texts are `text-NUMBER`. Addresses and dates never change.
+//! - A token is four bytes. Hosted tools, `functions` and `n` are ignored, as are `uniqueItems`, `not` and conditions
+//!   in schemas.
+//! - Anthropic's `mcp_servers` and forced calls of its own tools, and Gemini's `cachedContent`, image and audio output
+//!   get a text, and are marked as not modelled.
 
 mod any_host;
 pub(crate) mod compatible;

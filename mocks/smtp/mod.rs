@@ -1,4 +1,8 @@
-//! The smtp provider: a sink that accepts every mail, duplicates too. See `docs/mocks.md`.
+//! The smtp provider: a sink that accepts every mail, duplicates too. See `docs/services.md`.
+//!
+//! It stores even a mail that cannot be parsed, and reads addresses as loosely as real servers do. HTTP requests are
+//! rejected, so that a web page cannot send mail. A session is idle while it gets no reply and sends less than another
+//! KiB.
 
 mod parsed;
 mod reply;

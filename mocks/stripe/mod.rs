@@ -3,6 +3,16 @@
 //! Reading order: `call` parses a request and `routes` is the table of operations. `operations` execute them on `objects`, with `payment`
 //! where money moves, and create `events`. `response` adds headers, `error` is the error envelope. `due` is scheduled work, and `seed`
 //! the table of objects that can be created under a chosen id.
+//!
+//! - Stripe saves some responses with 400 under their key, and the mock saves none. A retry is rejected either way.
+//! - Captures and refunds cannot exceed their charge, and the balance is always the sum of its transactions.
+//! - An instant payout is `paid` at once. A payout is reversed once, by a negative payout; a pending one is paid first.
+//! - A transfer with a `source_transaction` shares the charge's `transfer_group`, and is pending as long as the charge.
+//!   Such transfers together cannot exceed what is left of the charge.
+//! - Updating a customer with `source=` replaces the default source. Even a declined charge consumes a source, as does
+//!   detaching it.
+//! - Objects that come with a seeded one get ids derived from its id, which are equal after a reset and in every scope.
+//! - Pending webhook deliveries are dropped with their event, or when their endpoint is deleted or disabled.
 
 mod accounting;
 mod billing;

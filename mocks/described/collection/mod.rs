@@ -1,4 +1,4 @@
-//! Collections: items that a provider file's routes create, change, delete and search. See `docs/collections.md`.
+//! Collections: items that a provider file's routes create, change, delete and search. See `docs/provider-files.md`.
 //!
 //! `items` stores them, `filter` selects them, `list` orders and pages them, and `write` changes them.
 

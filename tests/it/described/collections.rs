@@ -75,8 +75,9 @@ assume_exists = false
 "#;
 
 async fn with_crm(test: impl AsyncFnOnce(&App)) {
-    let page = include_str!("../../../docs/collections.md");
-    let example = page.split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
+    let page = include_str!("../../../docs/provider-files.md");
+    let (_, part) = page.split_once("\n## Collections\n").unwrap();
+    let example = part.split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("crm.toml");
     std::fs::write(&file, format!("{example}{MORE}")).unwrap();
