@@ -1,4 +1,17 @@
-//! Former names that programs may still use. `docs/upgrading.md` lists them.
+//! Former names that programs may still use. Each module declares its own with `renamed!`.
+//!
+//! Three commits count as releases: 6571c91, d63206b and e21226d9. Of the Rust items of 6571c91, `Suite`, its builder
+//! and their types keep their names. Other types were internals and have no alias, nor do the constructors and writing
+//! methods of `Ledger` and `Relays`. `docs/upgrading.md` of e21226d9 lists their new names.
+//!
+//! These items changed their shape in d63206b, and no alias can serve both releases:
+//!
+//! - `suite::StartError`: `Listen` holds a list, and there are two more variants.
+//! - `relay::StartError::{Wrong, Taken}` are `InvalidSettings` and `AddressTaken`.
+//! - `Spec`, `Stats` and `TakenPort` have more fields, so patterns need `..`. Make a `Spec` with `parse`.
+//! - `Relay::{about, house, roots}` are `info`, `context` and `upstream_tls`.
+//! - `Ledger::{changed_since, trimmed}` return a third value.
+//! - `Entry::render` takes the most body bytes to show.
 
 pub(crate) mod drill;
 
@@ -16,12 +29,12 @@ macro_rules! renamed {
     ($($form:tt $old:ident = $new:ident;)*) => { $($crate::renamed!(@ $form $old $new);)* };
     (@ type $old:ident $new:ident) => {
         #[doc = concat!("The former name of [`", stringify!($new), "`].")]
-        #[deprecated = "renamed; docs/upgrading.md has the new name"]
+        #[deprecated = concat!("renamed to `", stringify!($new), "`")]
         pub type $old = $new;
     };
     (@ use $old:ident $new:ident) => {
         #[doc = concat!("The former name of [`", stringify!($new), "`].")]
-        #[deprecated = "renamed; docs/upgrading.md has the new name"]
+        #[deprecated = concat!("renamed to `", stringify!($new), "`")]
         pub use self::$new as $old;
     };
 }

@@ -1,5 +1,22 @@
-//! ackdrop side by side with the servers that people use in its place, and with a bare HTTP server. `docs/benchmarks.md` says how to
-//! run it.
+//! ackdrop side by side with the servers that people use in its place, and with a bare HTTP server.
+//! `docs/benchmarks.md` has the figures.
+//!
+//! Servers that are not installed are skipped:
+//!
+//! ```sh
+//! apt-get install postfix                                      # smtp-sink
+//! go install github.com/stripe/stripe-mock@latest
+//! go install github.com/Shopify/toxiproxy/v2/cmd/server@latest # rename it to toxiproxy-server
+//! npm install --global maildev                                 # and put mailpit on the PATH
+//! cargo bench --bench peers -- 9                               # nine rounds; three by default
+//! ```
+//!
+//! The order of the servers alternates between rounds, and a ratio is the median of the rounds' ratios. CPU is the
+//! server process's time, including the kernel's share. ackdrop logs to `/dev/null`; `--log off` saves about 5% of a
+//! webhook's time. The bare server returns a fixed charge, and is also the upstream of both relays.
+//!
+//! `BENCH_BASELINE=FILE` compares ackdrop with another build, in short turns in which equal builds differ by about 2%.
+//! `BENCH_PROGRAM=FILE` measures another build as ackdrop.
 
 #[expect(dead_code, reason = "a fixed number of requests is for the other program")]
 mod load;
