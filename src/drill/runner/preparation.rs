@@ -139,6 +139,7 @@ pub(crate) fn assumptions(options: &DrillOptions, baseline: &Baseline) -> Vec<As
 }
 
 /// Declares the reads that are not modelled and that only tools make. The mocked model does the same whatever they find.
+/// That includes the reads of a Code Tool, although its script may act on the response.
 fn reads_of_tools(options: &DrillOptions, run: &Run) -> Vec<Assumption> {
     let is_for_model = |request: &Request| options.target.origin(request).is_for_model;
     let mut reads = Vec::new();

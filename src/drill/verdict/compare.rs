@@ -204,6 +204,7 @@ impl Candidate<'_> {
         } else if !self.follows_failure() || found.is_empty() || (overlap.keeps_all && self.follows_original()) {
             Reading::SameWork
         } else {
+            // After another call's failure, it has a few other words or comes before the original, as an alert may.
             Reading::Unclear
         }
     }

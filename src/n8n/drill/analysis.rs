@@ -77,6 +77,7 @@ impl WorkflowAnalysis {
         TargetTraits {
             reports_errors: bundle.reports_errors(),
             can_come_twice: bundle.trigger_kind == TriggerKind::Sender,
+            // If no node reads the time or a database, `redelivered-later` needs no pause.
             may_read_clock: uses_database || bundle.nodes().any(reads_clock),
             ticks,
             tick_interval: interval_of(&bundle.triggers[0]),
@@ -121,7 +122,8 @@ impl WorkflowAnalysis {
             || self.bundle.changes().any(changes_values)
     }
 
-    /// Returns what the executions of one run add to its verdict.
+    /// Returns what the executions of one run add to its verdict. A sweeper's Stop and Error tells a person, because
+    /// n8n then runs the error workflow. So does the failure of a sub-workflow for which no caller waits.
     pub(crate) fn run_notes(&self, executions: &[Execution]) -> RunNotes {
         let is_sweepers_alert = |execution: &Execution| {
             let failed = self.bundle.copies[execution.copy]
