@@ -97,7 +97,7 @@ pub enum StartError {
     Seed(Vec<String>),
     /// A host that clients of the proxy may reach is played by a provider of the suite.
     #[error(
-        "`{host}` cannot be allowed: the provider `{provider}` plays it, so it is never reached; a relay to it would come first"
+        "`{host}` cannot be allowed: the provider `{provider}` mocks it, so the real host is never reached; use a relay to reach it"
     )]
     PlayedHost {
         /// The host.

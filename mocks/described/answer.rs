@@ -145,6 +145,6 @@ impl Answer {
 
 /// Returns the answer to a request for which a template cannot be used.
 pub(super) fn failure(why: &str) -> Reply {
-    let message = format!("ackdrop cannot answer this request as the provider file says: {why}");
+    let message = format!("ackdrop cannot build the response from the provider file: {why}");
     Reply::new(500, json!({"error": {"message": message}}).to_string()).header("content-type", JSON)
 }

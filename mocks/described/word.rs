@@ -128,7 +128,7 @@ impl TryFrom<i64> for Status {
         let fitting = u16::try_from(status).ok().filter(|status| (200..=599).contains(status));
         fitting
             .map(Self)
-            .ok_or_else(|| format!("{status} is no status of an answer: it is 200 to 599"))
+            .ok_or_else(|| format!("{status} is not a response status: use 200 to 599"))
     }
 }
 

@@ -89,7 +89,7 @@ impl SeedProvider for Rules {
             (None, None, Some(_), None) => Some(Action::CallAgain),
             (None, None, None, Some(tools)) => tool_names(tools).map(Action::Choose),
             _ => {
-                let why = "give one of `answer`, a text or JSON, `tool`, the name of a tool to call, `tools`, the names of all to call, and `again`";
+                let why = "give one of `answer` (a text or JSON), `tool` (the name of a tool to call), `tools` (the names of all tools to call) and `again`";
                 wrong.push(InvalidField::new("", &Value::Null, why));
                 None
             }

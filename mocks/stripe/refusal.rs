@@ -9,8 +9,8 @@ use crate::attempt::{HttpRequest, InjectedRefusal, KeyConflict};
 pub(crate) fn unrecognized(request: &HttpRequest) -> Box<StripeError> {
     let path: String = request.path.chars().take(500).collect();
     let message = format!(
-        "Unrecognized request URL ({}: {path}). ackdrop plays a part of Stripe's API, and this is not in it: \
-         GET /_providers lists what is.",
+        "Unrecognized request URL ({}: {path}). ackdrop does not mock this part of Stripe's API. \
+         GET /_providers lists the mocked operations.",
         request.method
     );
     StripeError::new(404, "invalid_request_error", message)

@@ -210,7 +210,7 @@ fn headers(value: &Value) -> Result<Vec<(String, String)>, InvalidSetting> {
         let header = http::HeaderName::from_bytes(name.as_bytes());
         let header = header.map_err(|_| invalid(&field, value, "a header's name (RFC 9110, section 5.1)"))?;
         if FRAMING.contains(&header.as_str()) {
-            return Err(invalid(&field, value, "any header but those that frame the answer"));
+            return Err(invalid(&field, value, "any header but those that frame the response"));
         }
         let text = value.as_str().filter(|t| http::HeaderValue::from_str(t).is_ok());
         let text = text.ok_or_else(|| invalid(&field, value, "a text of visible characters"))?;

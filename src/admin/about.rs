@@ -83,7 +83,7 @@ pub(super) async fn unknown(uri: Uri) -> AdminError {
     paths.retain(|path| !path.contains('{'));
     paths.dedup();
     let text = format!(
-        "`{}` is nothing of the suite's; there are {}",
+        "`{}` is not a path of the admin API; its paths are {}",
         uri.path(),
         paths.join(", ")
     );

@@ -64,7 +64,7 @@ pub(super) async fn release(
     };
     if held.point == FaultPoint::Before && matches!(release, Release::Drop(LossKind::Truncate { .. })) {
         return Err(AdminError::bad(format!(
-            "`{id}` is held before its commit: there is no answer to truncate"
+            "`{id}` is held before its commit: there is no response to truncate"
         )));
     }
     if held.point == FaultPoint::After && fault.is_some_and(|fault| !matches!(fault, ReleaseFault::Error(_))) {
@@ -96,7 +96,7 @@ pub(super) async fn release_all(
     };
     if matches!(release, Release::Drop(LossKind::Truncate { .. })) {
         return Err(AdminError::bad(
-            "truncate is for one answer: name its hold, as in POST /_holds/h1/release",
+            "truncate applies to one response: name its hold, as in POST /_holds/h1/release",
         ));
     }
     let released = admin.pipeline.holds.release_all(scope, release);

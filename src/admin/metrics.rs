@@ -50,7 +50,7 @@ fn render(admin: &AdminContext, scope: Option<&Scope>) -> String {
     let fates = all().flat_map(|(scope, provider, all)| {
         Fate::ALL.map(|fate| ([scope, provider, fate.as_str()], all.counts.with_fate(fate)))
     });
-    let about = "ackdrop_answers_total Attempts, by what happened to the answer.";
+    let about = "ackdrop_answers_total Attempts, by what happened to the response.";
     metric(&mut text, about, ["scope", "provider", "fate"], fates);
     let effects = all().flat_map(|(scope, provider, all)| {
         let effects = all.effects.iter();
@@ -66,7 +66,7 @@ fn render(admin: &AdminContext, scope: Option<&Scope>) -> String {
         ("ackdrop_attempts_in_flight Attempts that have no outcome yet.", |all| {
             all.in_flight
         }),
-        ("ackdrop_answers_open Attempts whose answer has no fate yet.", |all| {
+        ("ackdrop_answers_open Attempts whose response has no fate yet.", |all| {
             all.open
         }),
     ];

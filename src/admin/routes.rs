@@ -39,12 +39,17 @@ const EVENTS_PARAMETERS: &[Parameter] = &[
     Parameter("provider", Text, "The provider's name"),
     Parameter("operation", Text, "The operation's name"),
     Parameter("outcome", OUTCOME, "What the provider did"),
-    Parameter("fate", FATE, "What happened to the answer"),
+    Parameter("fate", FATE, "What happened to the response"),
     Parameter("key", Text, "The key that the client sent"),
     Parameter("search", Text, "A part of the line, the key or an effect's id"),
+    Parameter(
+        "text",
+        Text,
+        "With `order=newest`: words and quoted phrases, such as a subject, a recipient or an amount",
+    ),
     Parameter("repeats", Flag, "Whether the attempt repeats an earlier one"),
     Parameter("correlation", Pattern("^[0-9a-f]{32}$"), "A value that attempts share"),
-    Parameter("since", Count, "The `next` of an earlier answer: what changed after it"),
+    Parameter("since", Count, "Only changes since the response with this `next`"),
     Parameter("limit", UpTo(1000), "The most attempts"),
     Parameter(
         "order",
@@ -70,6 +75,8 @@ const MAIL_PARAMETERS: &[Parameter] = &[
     Parameter("message-id", Text, "The Message-ID"),
     Parameter("header", List(&Text), "A header, as `Name:value`"),
     Parameter("search", List(&Text), "Words in subject, addresses or text"),
+    Parameter("query", Text, "A search in Mailpit's syntax, such as `to:ann`"),
+    Parameter("preview", Flag, "Adds a snippet and the number of attachments"),
     Parameter("limit", UpTo(1000), "The most mails"),
     Parameter("before", Text, "Older than the mail with this id"),
     Parameter("skip", Count, "How many to pass over"),
@@ -115,7 +122,7 @@ pub(super) fn routes() -> Vec<Route> {
             .json(S::OK, ATTEMPT)
             .errors(&[S::NOT_FOUND]),
         post("/_expect", expect::expect)
-            .about("Waits until counts are as expected, and answers 417 if they are not")
+            .about("Waits until counts are as expected, and returns 417 if they are not")
             .query(IN_SCOPE)
             .body(EXPECTATIONS)
             .json(S::OK, EXPECT_REPORT)
@@ -230,13 +237,13 @@ pub(super) fn routes() -> Vec<Route> {
             .query(HOOK_PARAMETERS)
             .json(S::OK, HOOK_DELIVERIES),
         put(hook, hooks::put_target)
-            .about("Sets what a webhook target answers")
+            .about("Sets the response of a webhook target")
             .query(IN_SCOPE)
             .body(NEW_HOOK_ANSWER)
             .json(S::OK, HOOK)
             .errors(&[S::SERVICE_UNAVAILABLE]),
         delete(hook, hooks::delete_target)
-            .about("Lets a webhook target answer as at first")
+            .about("Restores the default response of a webhook target")
             .query(IN_SCOPE)
             .json(S::OK, HOOK)
             .errors(&[S::SERVICE_UNAVAILABLE]),
@@ -302,14 +309,14 @@ pub(super) fn routes() -> Vec<Route> {
             .json(S::OK, PROXY_PORT)
             .errors(&[S::SERVICE_UNAVAILABLE]),
         get("/_health", about::health)
-            .about("Answers as long as the suite runs")
+            .about("Responds as long as the server runs")
             .json(S::OK, HEALTH),
         get("/_ready", about::ready)
             .about("Says whether every listener is bound")
             .json(S::OK, READY)
             .json(S::SERVICE_UNAVAILABLE, READY),
         get("/_ca.pem", about::ca)
-            .about("Returns the certificate of the suite's CA")
+            .about("Returns the certificate of the server's CA")
             .text("application/x-pem-file"),
         get("/_openapi.json", openapi::get)
             .about("Returns this description")

@@ -78,7 +78,7 @@ pub enum CommandError {
     #[error(transparent)]
     Suite(#[from] ClientError),
     /// A failure to print the answer.
-    #[error("cannot write the answer: {0}")]
+    #[error("cannot write the output: {0}")]
     Output(#[from] io::Error),
 }
 

@@ -63,7 +63,7 @@ impl Deliver {
         let client = self.target.client(console.env)?;
         let request_body = self.request_body(console)?;
         let delivery = client.ask_within(DELIVERY_TIMEOUT, Method::POST, "/_deliver", Some(&request_body));
-        let reply = console.waiting(delivery, "for your application to answer").await?;
+        let reply = console.waiting(delivery, "for your application to respond").await?;
         if !reply.status.is_success() {
             return Err(client.refusal(&reply).into());
         }

@@ -108,7 +108,7 @@ async fn release(
         writeln!(console.out, "released {id}")?;
     } else {
         let value: Value = serde_json::from_slice(&answer)
-            .map_err(|error| client.not_a_suite(format!("an answer that is no JSON ({error})")))?;
+            .map_err(|error| client.not_a_suite(format!("the response is not JSON ({error})")))?;
         let released = value["released"].as_array().map_or(0, Vec::len);
         writeln!(console.out, "released {released}")?;
     }

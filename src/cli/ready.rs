@@ -36,7 +36,7 @@ impl Ready {
                 sleep(POLL_INTERVAL).await;
             }
         };
-        let state = console.waiting(answer, "until the suite is ready").await;
+        let state = console.waiting(answer, "until the server is ready").await;
         show(&client, state, console)
     }
 }

@@ -85,7 +85,7 @@ impl Record {
         }
         writeln!(
             console.out,
-            "{file} is written. Play it: ackdrop serve --provider {file}",
+            "Wrote {file}. To run the mock: ackdrop serve --provider {file}",
             file = output.display()
         )?;
         Ok(CommandOutcome::Success)
@@ -124,7 +124,7 @@ impl Record {
         }
         if calls.is_empty() {
             let why = format!(
-                "no call of the command to {} can be played: nothing is written",
+                "the command made no call to {} that can be mocked, so no file was written",
                 self.host
             );
             return Err(CommandError::Usage(why));
@@ -138,7 +138,7 @@ impl Record {
         let http = suite
             .addresses()
             .http()
-            .ok_or_else(|| usage(&"the suite has no HTTP listener"))?;
+            .ok_or_else(|| usage(&"the server has no HTTP listener"))?;
         let client = SuiteClient {
             url: format!("http://{http}"),
             json: false,
@@ -174,7 +174,7 @@ fn recorded(attempt: &Entry) -> Result<RecordedCall, String> {
         attempt
             .notes
             .last()
-            .map_or("there was no answer", String::as_str)
+            .map_or("there was no response", String::as_str)
             .to_owned()
     };
     let answer = attempt.answer.as_ref().ok_or_else(why)?;
@@ -195,7 +195,7 @@ fn recorded(attempt: &Entry) -> Result<RecordedCall, String> {
         .as_ref()
         .is_some_and(|relayed| relayed.down > content.len() as u64 && relayed.down > MAX_RESPONSE_BYTES)
     {
-        return Err("its answer is longer than 64 KiB".to_owned());
+        return Err("its response is longer than 64 KiB".to_owned());
     }
     let request = attempt
         .request

@@ -140,7 +140,10 @@ pub(super) fn unmatched_requests(answer: &Value) -> Vec<String> {
 /// Returns a line each for the hosts that the proxy refused, the scopes refused because there were too many, and failed handshakes.
 fn refused(stats: &Value) -> Vec<String> {
     let reasons = [
-        ("refused_hosts", "no such host is played; --allow-host lets one through"),
+        (
+            "refused_hosts",
+            "no mock has this host; use --stand-in, or --allow-host to reach the real service",
+        ),
         (
             "refused_scopes",
             "there are too many scopes; `ackdrop reset` makes room",
@@ -295,7 +298,7 @@ mod tests {
 
     faults      1 armed, 0 fired
     unmatched   3 (no provider has that path)
-    refused     example.com:443 2, a.test:80 1 (no such host is played; --allow-host lets one through)
+    refused     example.com:443 2, a.test:80 1 (no mock has this host; use --stand-in, or --allow-host to reach the real service)
     too many    http 12, smtp 3 (connections refused; --connections or `ulimit -n` allow more)
     journal     let go of its oldest 7 attempts, 0 bodies and 0 headers; the counts are whole
     since       2026-01-01T00:00:00Z (generation 2)

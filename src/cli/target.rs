@@ -60,7 +60,7 @@ impl SuiteTarget {
 fn check_url(url: &str) -> Result<(), CommandError> {
     let wrong = |why: &str| {
         Err(CommandError::Usage(format!(
-            "`{url}` {why}; write http://HOST:PORT, the suite's HTTP listener"
+            "`{url}` {why}; write http://HOST:PORT, the server's HTTP listener"
         )))
     };
     match url.parse::<Uri>() {

@@ -24,7 +24,7 @@ pub enum ClientError {
     #[error("{0}")]
     Address(String),
     /// No answer from the suite's address.
-    #[error("cannot reach {url}: {reason}; start a suite with `ackdrop`, or name another with --url or ACKDROP_URL")]
+    #[error("cannot reach {url}: {reason}; start a server with `ackdrop`, or name another with --url or ACKDROP_URL")]
     Unreachable {
         /// The address that was called.
         url: String,
@@ -32,7 +32,7 @@ pub enum ClientError {
         reason: String,
     },
     /// An answer that does not come from an ackdrop suite.
-    #[error("{url} answered, but not as an ackdrop suite does: {reason}")]
+    #[error("{url} responded, but is not an ackdrop server: {reason}")]
     NotASuite {
         /// The address that was called.
         url: String,
@@ -120,7 +120,7 @@ impl SuiteClient {
         let call = async {
             let (status, incoming) = self.send(method, path, body).await?;
             let whole = Limited::new(incoming, LARGEST_ANSWER).collect().await;
-            let body = whole.map_err(|error| self.not_a_suite(format!("the answer broke off ({error})")))?;
+            let body = whole.map_err(|error| self.not_a_suite(format!("the response was cut off ({error})")))?;
             Ok(SuiteReply {
                 status,
                 body: body.to_bytes(),
@@ -128,7 +128,7 @@ impl SuiteClient {
         };
         tokio::time::timeout(longest, call)
             .await
-            .unwrap_or_else(|_| Err(self.unreachable(format!("no answer within {} s", longest.as_secs()))))
+            .unwrap_or_else(|_| Err(self.unreachable(format!("no response within {} s", longest.as_secs()))))
     }
 
     /// Calls the suite and returns the answer's body as a stream; any status but 2xx is an error.
@@ -211,7 +211,7 @@ impl SuiteClient {
         }
         ClientError::Refused(match serde_json::from_slice::<ErrorReply>(&reply.body) {
             Ok(ErrorReply { error }) => error.message,
-            Err(_) => format!("{} answered {}", self.url, reply.status),
+            Err(_) => format!("{} responded with {}", self.url, reply.status),
         })
     }
 

@@ -63,7 +63,7 @@ impl AllowedHosts {
             return None;
         }
         Some(format!(
-            "{plain} is a public name: requests go to loopback and private addresses only, under a name without dots or one that ends in .{}; to allow this host, start the suite with --deliver-host {plain}",
+            "{plain} is a public name: requests go to loopback and private addresses only, under a name without dots or one that ends in .{}; to allow this host, start ackdrop with --deliver-host {plain}",
             LOCAL_NAMES.join(", .")
         ))
     }
@@ -88,7 +88,7 @@ impl AllowedHosts {
             (None, Some(client)) if self.open && !address.is_loopback() && address != client => (
                 "a private address",
                 format!(
-                    "other machines reach this suite, and it has no --admin-token, so what clients name leads to loopback and to their own address ({client}) only"
+                    "other machines can reach this server and it has no --admin-token, so requests go only to loopback and to the client's own address ({client})"
                 ),
             ),
             _ => return None,
@@ -99,7 +99,7 @@ impl AllowedHosts {
             format!("{host} resolves to {address}, which is {kind}")
         };
         Some(format!(
-            "{shown}: {rule}; to allow this host, start the suite with --deliver-host {host}"
+            "{shown}: {rule}; to allow this host, start ackdrop with --deliver-host {host}"
         ))
     }
 }

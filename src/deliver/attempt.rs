@@ -320,7 +320,7 @@ impl HttpSender {
         work: impl Future<Output = Result<T, SendError>>,
     ) -> Result<T, SendError> {
         let done = timeout_at(deadline, work).await;
-        done.unwrap_or_else(|_| Err(self.timeout_error("answer")))
+        done.unwrap_or_else(|_| Err(self.timeout_error("respond")))
     }
 }
 

@@ -151,7 +151,7 @@ impl ResponseHead {
             let room = MAX_ANSWER_BYTES - buffer.len();
             buffer.extend_from_slice(&data[..data.len().min(room)]);
             if data.len() > room {
-                let message = format!("the answer has more than {MAX_ANSWER_BYTES} bytes; the rest was not read");
+                let message = format!("the response has more than {MAX_ANSWER_BYTES} bytes; the rest was not read");
                 return Err(SendError::new(SendErrorKind::TooLarge, message));
             }
         }

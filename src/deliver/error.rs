@@ -54,7 +54,7 @@ impl SendError {
     pub fn stopped() -> Self {
         Self::new(
             SendErrorKind::Stopped,
-            "the suite was stopped, or the scope reset, before it was done",
+            "the server stopped, or the scope was reset, before the delivery ended",
         )
     }
 
@@ -89,12 +89,12 @@ impl SendError {
             };
         }
         if error.is_parse_too_large() {
-            let message = format!("the answer's head has more than {} bytes", super::MAX_ANSWER_BYTES);
+            let message = format!("the response headers have more than {} bytes", super::MAX_ANSWER_BYTES);
             Self::new(SendErrorKind::TooLarge, message)
         } else if error.is_incomplete_message() || error.is_canceled() || error.is_closed() {
             Self::new(
                 SendErrorKind::Closed,
-                "the receiver closed the connection before its answer was whole",
+                "the receiver closed the connection before its response was complete",
             )
         } else {
             Self::new(SendErrorKind::Protocol, error.to_string())

@@ -171,7 +171,7 @@ impl HttpSender {
             }
         };
         match timeout(self.timeout, answer).await {
-            Err(_) => Err(self.timeout_error("answer")),
+            Err(_) => Err(self.timeout_error("respond")),
             Ok(answer) => answer,
         }
     }

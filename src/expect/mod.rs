@@ -117,7 +117,7 @@ pub enum ExpectError {
     #[error("{0}")]
     Limits(String),
     /// The suite is shutting down.
-    #[error("the suite stops, and what was expected is undecided")]
+    #[error("the server is stopping, so the expectation is undecided")]
     Stopping,
 }
 

@@ -173,7 +173,7 @@ fn check_protocol(reader: &mut RuleReader<'_>, fields: &RuleFields, protocols: P
     if reader.has("headers") && !narrowed.http && !narrowed.words().is_empty() {
         let why = match narrowed.smtp {
             true => "an SMTP reply has no header fields",
-            false => "only an answer of HTTP has header fields",
+            false => "only an HTTP response has header fields",
         };
         reader.report("headers", why);
     }
@@ -256,25 +256,31 @@ fn check_fields_of_mode(reader: &mut RuleReader<'_>, fields: &RuleFields, mode: 
         reader.report("behind", format!("must be 1 to {MAX_COPIES}"));
     }
     if reader.has("after") && fields.step.is_some_and(|step| step != FaultStep::Answer) {
-        reader.report_allowing("after", "goes with step answer", ["answer"]);
+        reader.report_allowing("after", "needs step=answer", ["answer"]);
     }
     if fields.after == Some(0) {
-        reader.report("after", "must be at least 1: an answer follows bytes that were sent");
+        reader.report(
+            "after",
+            "must be at least 1: a response only comes after the client has sent bytes",
+        );
     }
 }
 
 fn check_loss(reader: &mut RuleReader<'_>, fields: &RuleFields) {
     // On a TCP connection truncate ends one direction, before the commit as after it.
     if fields.how == Some(LossName::Truncate) && fields.step != Some(FaultStep::Request) {
-        let why = "truncate needs an answer, and before the commit there is none";
+        let why = "truncate needs a response, and before the commit there is none";
         reader.report_allowing("how", why, ["close", "reset", "hang"]);
     }
     if reader.has("how") && reader.has("status") {
-        reader.report("status", "goes without how: a gateway's answer, or none");
+        reader.report(
+            "status",
+            "cannot be combined with how: the client gets either a gateway's response or none",
+        );
     }
     for field in ["headers", "body"] {
         if reader.has(field) && !reader.has("status") {
-            reader.report(field, "goes with status: without one there is no answer");
+            reader.report(field, "needs status: without a status there is no response");
         }
     }
 }
@@ -284,7 +290,7 @@ fn check_bytes(reader: &mut RuleReader<'_>, fields: &RuleFields, mode: FaultMode
     let counts_bytes = matches!(fields.step, Some(FaultStep::MidData | FaultStep::Request));
     match (reader.has("bytes"), truncates, counts_bytes) {
         (false, true, _) => {
-            reader.report("bytes", "is missing: how much of the answer truncate lets through");
+            reader.report("bytes", "is missing: how much of the response truncate lets through");
         }
         (true, false, false) => {
             let allowed = ["with how truncate", "with step mid-data", "with step request"];

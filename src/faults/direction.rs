@@ -85,7 +85,7 @@ pub(super) fn check(reader: &mut RuleReader<'_>, fields: &RuleFields, protocols:
     let unfit_fields: Vec<&str> = of_sent.collect();
     if DELIVERY_MODES.contains(&mode) {
         if !protocols.sent {
-            let why = format!("mode {mode} is for what the suite sends itself, and this rule names what it is sent");
+            let why = format!("mode {mode} is for requests that ackdrop sends, but this rule matches incoming ones");
             reader.report_allowing("mode", why, ["with provider stripe-webhooks"]);
         }
         if protocols.sent && !protocols.automatic && AUTOMATIC_ONLY_MODES.contains(&mode) {
@@ -118,7 +118,7 @@ pub(super) fn check(reader: &mut RuleReader<'_>, fields: &RuleFields, protocols:
         };
     }
     if !COMMON_MODES.contains(&mode) {
-        let why = format!("mode {mode} does not go with what the suite sends itself");
+        let why = format!("mode {mode} does not apply to requests that ackdrop sends");
         let allowed = DELIVERY_MODES.iter().chain(&COMMON_MODES);
         reader.report_allowing("mode", why, allowed.map(|mode| mode.as_str()));
     }
@@ -133,7 +133,7 @@ fn refuse(reader: &mut RuleReader<'_>, mode: FaultMode, unfit_fields: &[&str]) {
     for field in unfit_fields {
         reader.report(
             field,
-            format!("does not go with mode {mode} of what the suite sends itself"),
+            format!("does not go with mode {mode} for requests that ackdrop sends"),
         );
     }
 }

@@ -283,7 +283,7 @@ fn read_answer_headers(reader: &mut RuleReader<'_>) -> Vec<(String, String)> {
     let headers = reader.entries("headers", |name, value| {
         check_header_name(name)?;
         if FRAMING_HEADERS.iter().any(|framing| name.eq_ignore_ascii_case(framing)) {
-            return Err("is set by the suite, so that the answer stays well-formed".to_owned());
+            return Err("is set by ackdrop, so that the response stays well-formed".to_owned());
         }
         HeaderValue::from_str(value)
             .map(drop)

@@ -133,5 +133,5 @@ fn last_of(token: &str) -> StripeResult<Arc<str>> {
 }
 
 fn no_such_page() -> Box<StripeError> {
-    StripeError::invalid("The page token is invalid: take it from `next_page` of a search's answer.").param("page")
+    StripeError::invalid("The page token is invalid: take it from `next_page` of a search response.").param("page")
 }

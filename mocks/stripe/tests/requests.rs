@@ -183,7 +183,7 @@ fn unknown_paths_and_ids_are_not_found() {
         (Method::PUT, "/v1/charges"),
     ] {
         let said = shop.send(&request(method.clone(), path, "", &[]));
-        let start = format!("Unrecognized request URL ({method}: {path}). ackdrop plays a part");
+        let start = format!("Unrecognized request URL ({method}: {path}). ackdrop does not mock this part");
         assert_eq!((said.status, said.operation), (404, "unrecognized"));
         assert!(said.refusal().3.starts_with(&start), "{}", said.body);
     }

@@ -73,8 +73,8 @@ fn visible_status(report: &DeliveryReport) -> Option<StatusCode> {
 fn withheld(report: &DeliveryReport) -> Option<Value> {
     let what = match report.outcome {
         _ if report.fate != Fate::Withheld => return None,
-        Outcome::Failed => "a fault rule kept it back, and nothing was sent",
-        _ => "a fault rule kept the receiver's answer back",
+        Outcome::Failed => "a fault rule withheld the request, and nothing was sent",
+        _ => "a fault rule withheld the receiver's response",
     };
     Some(json!({"what": "withheld", "reason": what}))
 }

@@ -102,9 +102,9 @@ impl DemoMode {
     /// Returns what happens to the first attempt, in words.
     pub(super) fn meaning(self) -> &'static str {
         match self {
-            Self::Pass => "done, and answered",
-            Self::FailBeforeCommit => "not done, and the connection closes",
-            Self::DropAfterCommit => "done, and the connection closes before the answer",
+            Self::Pass => "committed, and the response arrives",
+            Self::FailBeforeCommit => "not committed, and the connection closes",
+            Self::DropAfterCommit => "committed, but the response is lost",
         }
     }
 }

@@ -71,7 +71,7 @@ pub(super) fn differences(expected: &[ExpectedCell], rows: &[DemoRow]) -> Vec<St
         let name = format!("{} {} {}", cell.provider.name(), cell.mode.name(), cell.worker.name());
         let wanted = result_text(*counted, *state);
         let Some(row) = rows.iter().find(|row| row.cell == *cell) else {
-            return Some(format!("{name}: expected {wanted}; it was not played"));
+            return Some(format!("{name}: expected {wanted}; it did not run"));
         };
         if expected.matches_row(row) {
             return None;

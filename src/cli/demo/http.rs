@@ -42,7 +42,7 @@ impl DemoRequest {
         };
         let (head, body) = answer.into_parts();
         match Limited::new(body, LARGEST_ANSWER).collect().await {
-            Err(error) => AttemptResult::NoAnswer(format!("the answer broke off ({error})")),
+            Err(error) => AttemptResult::NoAnswer(format!("the response was cut off ({error})")),
             Ok(_) if head.status.is_success() => AttemptResult::Accepted,
             Ok(body) => {
                 let body = String::from_utf8_lossy(&body.to_bytes()).into_owned();

@@ -50,12 +50,12 @@ impl Job {
             match (self.provider, self.http, self.smtp) {
                 (DemoProvider::Smtp, _, Some(addr)) => self.mail().send(addr).await,
                 (DemoProvider::Smtp, _, None) | (_, None, _) => {
-                    AttemptResult::NoAnswer("the suite does not listen".to_owned())
+                    AttemptResult::NoAnswer("the server has no listener for this mock".to_owned())
                 }
                 (_, Some(addr), _) => self.post().send(addr).await,
             }
         };
-        let silence = |_| AttemptResult::NoAnswer(format!("no answer within {} s", ATTEMPT_TIMEOUT.as_secs()));
+        let silence = |_| AttemptResult::NoAnswer(format!("no response within {} s", ATTEMPT_TIMEOUT.as_secs()));
         tokio::time::timeout(ATTEMPT_TIMEOUT, attempt)
             .await
             .unwrap_or_else(silence)

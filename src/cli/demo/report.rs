@@ -11,17 +11,19 @@ use super::worker::Worker;
 use crate::cli::table::TerminalStyle;
 
 const INTRODUCTION: &str = "\
-One job a cell, tried by two workers over real sockets. Only the first attempt
-meets the fault. The provider counts attempts and effects, never the worker.
+Two workers run each job over real sockets. Only a job's first attempt meets
+the fault. The mock counts the attempts and the effects.
 ";
 
 const MEANING: &str = "\
-The naive worker believes `once` everywhere, and its runs are green. After a
-lost answer that is true only where the provider enforces the key: stripe and
-orders did it once, smtp and webhook twice. The careful worker never makes 2:
-where the key is only a hint it puts the unsure job to review, with 0 effects or
-with 1, for what failed before the commit and what was lost after it look the
-same to every client.
+The naive worker always retries, and believes that each job happened once.
+After a lost response, that is true only if the provider enforces the key:
+stripe and orders had one effect, but smtp and webhook had two.
+
+The careful worker never causes a duplicate. If the provider does not enforce
+the key, this worker does not retry, and marks the job for review. Such a job
+may have no effect or one: a client cannot tell a failure before the commit
+from a response that was lost after the commit.
 ";
 
 const PROVIDER_WIDTH: usize = 9;
@@ -73,7 +75,7 @@ pub(super) fn text(rows: &[DemoRow], differences: &[String], color: bool) -> Str
     if differences.is_empty() {
         text.push_str(MEANING);
     } else {
-        let _ = writeln!(text, "{}", style.red("This is not what must come out."));
+        let _ = writeln!(text, "{}", style.red("These results are not the expected ones:"));
         for difference in differences {
             let _ = writeln!(text, "  {difference}");
         }

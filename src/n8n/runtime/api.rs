@@ -145,7 +145,7 @@ impl Api {
         body: String,
     ) -> Result<(u16, Bytes, Option<String>), N8nError> {
         let failed = |error: &dyn std::error::Error| {
-            N8nError::N8n(format!("n8n does not answer: {}", crate::client::root_cause(error)))
+            N8nError::N8n(format!("n8n does not respond: {}", crate::client::root_cause(error)))
         };
         let request = Request::builder()
             .method(method)

@@ -33,7 +33,7 @@ pub(crate) fn answer(connection: &HttpConnection, mut outgoing: TrackedResponse)
         Ok((status, headers)) => (status, headers, bytes),
         // A user has set a header that cannot be sent: report it instead of leaving it out.
         Err(_) => {
-            let text = "the answer that was set for this has a header that cannot be sent";
+            let text = "the configured response has a header that cannot be sent";
             let text = format!("{}\n", serde_json::json!({"error": {"message": text}}));
             (StatusCode::INTERNAL_SERVER_ERROR, HeaderMap::new(), text.into())
         }

@@ -127,7 +127,7 @@ impl DownloadState {
             }
         };
         let note = tokio::select! {
-            () = stop.cancelled() => Some("the suite stopped before the upstream had said all".to_owned()),
+            () = stop.cancelled() => Some("the server stopped before the upstream's response ended".to_owned()),
             () = tokio::time::sleep(cap) => Some(DownloadError::Endless(cap).to_string()),
             note = drained => note,
         };

@@ -73,7 +73,7 @@ impl RequestForwarder {
         let stopped = |outcome| NoUpstreamResponse {
             outcome,
             status: 503,
-            why: "the suite stops".to_owned(),
+            why: "ackdrop is stopping".to_owned(),
         };
         loop {
             let connection = tokio::select! {
@@ -99,7 +99,7 @@ impl RequestForwarder {
                 () = self.silence() => Err(NoUpstreamResponse {
                     outcome: self.outcome_without_response(),
                     status: 504,
-                    why: format!("the upstream has not answered for {:?}", self.upstream_timeout()),
+                    why: format!("the upstream has not responded for {:?}", self.upstream_timeout()),
                 }),
                 () = stop.cancelled() => Err(stopped(self.outcome_without_response())),
             };
@@ -165,7 +165,7 @@ impl RequestForwarder {
                 Some(broken) => broken.status().as_u16(),
                 None => 502,
             },
-            why: format!("the upstream did not answer: {}", client::why(error)),
+            why: format!("the upstream did not respond: {}", client::why(error)),
         }
     }
 

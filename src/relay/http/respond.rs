@@ -38,7 +38,7 @@ pub(super) async fn respond(
     if head.method == Method::CONNECT {
         return reject(
             StatusCode::METHOD_NOT_ALLOWED,
-            "CONNECT is for the suite's HTTP listener",
+            "send CONNECT to ackdrop's HTTP listener, not to a relay",
         );
     }
     let (scope, path) = match scope_and_path(http_relay, &head, proxy_client) {

@@ -239,7 +239,7 @@ impl PostgresConnection {
         }
         if let Some(open_transaction) = self.open_transaction.as_ref().filter(|_| !self.partly_sent) {
             let note = format!(
-                "the answer is longer than {MAX_HELD_BYTES} bytes: its beginning left before the commit was seen"
+                "the response is longer than {MAX_HELD_BYTES} bytes: its beginning was sent before the commit was seen"
             );
             open_transaction.handle.note(|entry| entry.notes.push(note));
         }

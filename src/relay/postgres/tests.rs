@@ -742,7 +742,7 @@ fn giving_up_has_a_reason() {
         (vec![Turn::Server(message(b'W', &[]))], "COPY in both directions"),
         (
             vec![Turn::Server(complete("INSERT 0 1"))],
-            "came where the answer to nothing was due",
+            "came where the response to nothing was due",
         ),
         (
             simple("SELECT 1", &[complete("SELECT 1"), complete("SELECT 1")]),

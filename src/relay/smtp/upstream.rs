@@ -58,7 +58,7 @@ pub(super) enum NoReply {
     ReplyTimeout,
     #[error("the upstream does not speak SMTP")]
     NotSmtp,
-    #[error("the suite stops")]
+    #[error("ackdrop is stopping")]
     Stopping,
     #[error("the upstream does not let the relay in: {code} {text}", code = .0.code, text = .0.text())]
     LoginRefused(UpstreamReply),

@@ -179,7 +179,7 @@ fn respond_not_found(shared: &SuiteContext, route: &Route, head: &request::Parts
     shared.unmatched_requests.note(scope.as_str(), &line);
     tracing::info!("unmatched {}", secrets::clean(&line));
     let text = format!(
-        "nothing is served at `{}`; there are {}, and the suite's own paths, which begin with /_",
+        "nothing is served at `{}`; there are {}, and the admin paths, which begin with /_",
         secrets::clean(&route.path),
         shared.mocks.paths().join(", ")
     );

@@ -78,9 +78,6 @@ fn without_a_call_nothing_is_written() {
         "--",
         "true",
     ]));
-    assert!(
-        code == 2 && err.contains("no call of the command to api.example.com"),
-        "{err}"
-    );
+    assert!(code == 2 && err.contains("made no call to api.example.com"), "{err}");
     assert!(!file.exists());
 }

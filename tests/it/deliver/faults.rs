@@ -181,18 +181,21 @@ async fn what_makes_no_sense_for_an_order_is_refused_and_a_rule_may_look_at_what
             for (fields, words) in [
                 (json!({"mode": "duplicate"}), "`copies` and `order`"),
                 (json!({"mode": "reorder"}), "`copies` and `order`"),
-                (json!({"mode": "refuse"}), "does not go with what the suite sends"),
+                (
+                    json!({"mode": "refuse"}),
+                    "does not apply to requests that ackdrop sends",
+                ),
                 (
                     json!({"mode": "error-after-commit"}),
-                    "does not go with what the suite sends",
+                    "does not apply to requests that ackdrop sends",
                 ),
                 (
                     json!({"mode": "hold-after-commit"}),
-                    "does not go with what the suite sends",
+                    "does not apply to requests that ackdrop sends",
                 ),
                 (
                     json!({"mode": "drop-after-commit", "how": "reset"}),
-                    "what the suite sends itself",
+                    "for requests that ackdrop sends",
                 ),
             ] {
                 let answer = app.call(Call::post("/_faults").json(&rule(&fields))).await;

@@ -217,7 +217,7 @@ async fn a_wrong_file_is_an_error_with_line_and_reason() {
             3,
             "such as GET /users/{id}",
         ),
-        (format!("{route}answer = {{ status = 99 }}"), 5, "it is 200 to 599"),
+        (format!("{route}answer = {{ status = 99 }}"), 5, "use 200 to 599"),
         (
             format!("{route}answer = {{ body = '{{{{ foo(1) }}}}' }}"),
             5,

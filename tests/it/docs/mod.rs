@@ -3,3 +3,4 @@
 mod benchmarks;
 mod links;
 mod reference;
+mod words;

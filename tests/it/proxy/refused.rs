@@ -22,6 +22,8 @@ async fn it_is_a_403_that_names_the_host_and_is_counted() {
                     text.contains("`example.com:443`") && text.contains("--allow-host example.com"),
                     "{text}"
                 );
+                let (mock, real) = text.split_once("--allow-host").unwrap();
+                assert!(mock.contains("--stand-in") && real.contains("real service"), "{text}");
             }
             let login = ("proxy-authorization", "Basic fmFsaWNlOg==");
             conn.send(
@@ -95,7 +97,7 @@ async fn a_host_that_is_played_cannot_be_allowed() {
         let started = allowing(ackdrop::Suite::builder(), &[host]).start().await;
         let text = started.unwrap_err().to_string();
         assert!(
-            text.contains("`api.stripe.com`") && text.contains("`stripe` plays it"),
+            text.contains("`api.stripe.com`") && text.contains("`stripe` mocks it"),
             "{text}"
         );
     }

@@ -45,9 +45,9 @@ async fn an_upstream_that_does_not_answer_is_told_of_with_the_reason() {
         async |app: &App| {
             for (name, status, words, outcome) in [
                 ("down", 502, "refused", Outcome::Failed),
-                ("deaf", 504, "has not answered for 200ms", Outcome::Unknown),
-                ("rude", 502, "did not answer", Outcome::Unknown),
-                ("foreign", 502, "did not answer", Outcome::Unknown),
+                ("deaf", 504, "has not responded for 200ms", Outcome::Unknown),
+                ("rude", 502, "did not respond", Outcome::Unknown),
+                ("foreign", 502, "did not respond", Outcome::Unknown),
                 ("untrusted", 502, "certificate", Outcome::Failed),
                 ("plain", 504, "in time", Outcome::Failed),
             ] {

@@ -121,7 +121,7 @@ async fn play(
     if names.is_empty() {
         return Ok(Vec::new());
     }
-    series.say(format!("Playing further scenarios on {}", drilled.subject.title()));
+    series.say(format!("Running more scenarios on {}", drilled.subject.title()));
     let outcome = series.play(&drilled.workflow, names.clone()).await?;
     let mut results = played(&outcome);
     if outcome.error().is_some() && names.len() > 1 {

@@ -289,7 +289,7 @@ impl RepairReport {
 
     fn not_compared(&self) -> Option<String> {
         let names = distinct(self.after.as_ref()?.1.not_compared.clone());
-        (!names.is_empty()).then(|| format!("Not compared, because only one file played it: {}", names.join(", ")))
+        (!names.is_empty()).then(|| format!("Not compared, because it ran on only one file: {}", names.join(", ")))
     }
 
     fn changes(&self) -> Vec<String> {

@@ -58,7 +58,7 @@ impl ProtocolFollower {
         }
         if self.sent.len() > MAX_UNANSWERED_MESSAGES {
             return Err(UntrackedReason::new(format!(
-                "more than {MAX_UNANSWERED_MESSAGES} messages wait for answers that nobody asks for"
+                "more than {MAX_UNANSWERED_MESSAGES} messages wait for responses that the client has not asked for"
             )));
         }
         before.extend(message.bytes);

@@ -295,7 +295,7 @@ impl ProtocolFollower {
             _ => "another message",
         });
         UntrackedReason::new(format!(
-            "the server's message of type {:?} came where the answer to {expected_answer} was due",
+            "the server's message of type {:?} came where the response to {expected_answer} was due",
             char::from(tag)
         ))
     }
