@@ -1,4 +1,4 @@
-//! The model of fault rules, as `docs/faults.md` describes them: what they match, when they fire and what they do.
+//! The model of fault rules, as `docs/rules.md` describes them: what they match, when they fire and what they do.
 
 use fastrand::Rng;
 use serde_json::{Value, json};
