@@ -1,34 +1,56 @@
-# A tag such as v0.1.0 publishes that version: programs with checksums, image, crate, wheels and npm packages.
+# A tag such as v0.1.0 publishes that version. A manual run is a rehearsal: it builds and tests the same files, and publishes nothing.
 #
-# There is no program for Windows, because ackdrop needs a Unix system.
-# The environment `release` has the secrets CARGO_REGISTRY_TOKEN and NPM_TOKEN; PyPI must know this workflow as a trusted publisher.
+# Nothing is published until every file is built and has run on its own platform. Then each registry has a job of its own, which
+# skips what is already there. No job has a stored secret. docs/development.md has the one-time setup of the registries.
+#
+# There is no binary for Windows, because ackdrop needs a Unix system.
 name: Release
 on:
   push:
     tags: ['v*']
+  workflow_dispatch:
 permissions: {}
+concurrency:
+  group: release-${{ github.event_name }}-${{ github.ref }}
+defaults:
+  run:
+    shell: bash # for pipefail
+env:
+  RUST: 1.95.0
 jobs:
   version:
     runs-on: ubuntu-24.04
     permissions:
       contents: read
+    outputs:
+      version: ${{ steps.read.outputs.version }}
     steps:
       - uses: actions/checkout@v5.0.0
         with:
           persist-credentials: false
-      - name: The tag is the version of Cargo.toml, and the changelog tells of it
-        run: grep -x "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml && grep "^## \[${GITHUB_REF_NAME#v}\] - 20" .github/CHANGELOG.md
+      - name: Read the version, which must be three numbers
+        id: read
+        run: sed -n 's/^version = "\(.*\)"$/version=\1/p' Cargo.toml | grep -Ex 'version=[0-9]+\.[0-9]+\.[0-9]+' >>"$GITHUB_OUTPUT"
+      - name: The tag is that version, and the changelog has its date
+        if: github.event_name == 'push'
+        run: |
+          test "$GITHUB_REF_NAME" = "v$VERSION"
+          grep -F "## [$VERSION] - 20" CHANGELOG.md
+        env:
+          VERSION: ${{ steps.read.outputs.version }}
 
-  program:
+  binary:
     needs: version
     strategy:
+      fail-fast: false
       matrix:
         include:
-          - { target: x86_64-unknown-linux-musl, on: ubuntu-24.04 }
-          - { target: aarch64-unknown-linux-musl, on: ubuntu-24.04-arm }
-          - { target: x86_64-apple-darwin, on: macos-15 }
-          - { target: aarch64-apple-darwin, on: macos-15 }
-    runs-on: ${{ matrix.on }}
+          - { target: x86_64-unknown-linux-musl, runner: ubuntu-24.04 }
+          - { target: aarch64-unknown-linux-musl, runner: ubuntu-24.04-arm }
+          - { target: x86_64-apple-darwin, runner: macos-26-intel }
+          - { target: aarch64-apple-darwin, runner: macos-26 }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
     permissions:
       contents: read
     env:
@@ -38,17 +60,20 @@ jobs:
         with:
           persist-credentials: false
       - if: runner.os == 'Linux'
-        run: sudo apt-get update && sudo apt-get install --yes musl-tools && echo CC=musl-gcc >>"$GITHUB_ENV"
-      - run: rustup default 1.95.0 && rustup target add "$TARGET"
+        run: sudo apt-get update && sudo apt-get install --yes musl-tools && echo TARGET_CC=musl-gcc >>"$GITHUB_ENV"
+      - run: rustup default "$RUST" && rustup target add "$TARGET"
       - run: cargo build --locked --profile dist --bin ackdrop --target "$TARGET"
       - run: mv "target/$TARGET/dist/ackdrop" "ackdrop-$TARGET"
-      - uses: actions/upload-artifact@v4.6.2
+      - name: The demo loses responses over real sockets, and checks its counts
+        run: '"./ackdrop-$TARGET" demo'
+      - uses: actions/upload-artifact@v7.0.1
         with:
-          name: ackdrop-${{ matrix.target }}
+          name: binary-${{ matrix.target }}
           path: ackdrop-${{ matrix.target }}
+          overwrite: true
 
   packages:
-    needs: program
+    needs: binary
     runs-on: ubuntu-24.04
     permissions:
       contents: read
@@ -56,88 +81,236 @@ jobs:
       - uses: actions/checkout@v5.0.0
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v5.0.0
+      - uses: actions/download-artifact@v8.0.1
         with:
-          path: programs
+          pattern: binary-*
+          path: github
           merge-multiple: true
-      - run: chmod +x programs/* && programs/ackdrop-x86_64-unknown-linux-musl --version
-      - name: Pack each program as TARGET=FILE
+      - run: sha256sum ackdrop-* >SHA256SUMS
+        working-directory: github
+      - name: Pack each binary as TARGET=FILE
         run: |
-          for program in programs/*; do set -- "$@" "${program#programs/ackdrop-}=$program"; done
-          src/packages/build packages "$@"
-      - uses: actions/upload-artifact@v4.6.2
+          for binary in github/ackdrop-*; do set -- "$@" "${binary#github/ackdrop-}=$binary"; done
+          src/packages/build npm "$@"
+          mkdir pypi && mv npm/*.whl pypi
+      - run: pipx run twine check --strict pypi/*
+      - uses: actions/upload-artifact@v7.0.1
         with:
           name: packages
-          path: packages
+          path: |
+            github
+            npm
+            pypi
+          overwrite: true
+
+  install:
+    needs: [version, packages]
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-26-intel, macos-26]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 15
+    env:
+      VERSION: ${{ needs.version.outputs.version }}
+    steps:
+      - uses: actions/download-artifact@v8.0.1
+        with:
+          name: packages
+      - name: pip finds the wheel for this machine, and the command works
+        run: |
+          python3 -m venv venv
+          venv/bin/pip install --no-index --find-links pypi "ackdrop==$VERSION"
+          venv/bin/ackdrop demo
+      - name: The command of the npm package works
+        run: |
+          platform=$(node -p 'process.platform + "-" + process.arch')
+          npm install --prefix project --offline --no-audit "./npm/ackdrop-$VERSION.tgz" "./npm/ackdrop-$platform-$VERSION.tgz"
+          project/node_modules/.bin/ackdrop demo
+
+  crate:
+    needs: version
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v5.0.0
+        with:
+          persist-credentials: false
+      - name: The crate compiles from only the files that are packed
+        run: rustup default "$RUST" && cargo package --locked
 
   image:
     needs: version
     strategy:
+      fail-fast: false
       matrix:
         include:
-          - { arch: amd64, on: ubuntu-24.04 }
-          - { arch: arm64, on: ubuntu-24.04-arm }
-    runs-on: ${{ matrix.on }}
+          - { arch: amd64, runner: ubuntu-24.04 }
+          - { arch: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
     permissions:
       contents: read
-      packages: write
     env:
       ARCH: ${{ matrix.arch }}
-      TOKEN: ${{ github.token }}
+      VERSION: ${{ needs.version.outputs.version }}
     steps:
       - uses: actions/checkout@v5.0.0
         with:
           persist-credentials: false
-      - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
       - run: docker buildx create --use
-      - run: >
-          docker buildx build --file docker/Dockerfile --push --sbom=true --provenance=true
-          --build-arg "VERSION=${GITHUB_REF_NAME#v}" --build-arg "REVISION=$GITHUB_SHA"
-          --tag "ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}-$ARCH" .
+      - name: Build an archive with attestations, and load the same layers into Docker
+        run: |
+          build=(docker buildx build --file docker/Dockerfile --build-arg "VERSION=$VERSION" --build-arg "REVISION=$GITHUB_SHA"
+            --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY")
+          "${build[@]}" --sbom=true --provenance=true --output "type=oci,dest=$RUNNER_TEMP/image-$ARCH.tar" .
+          "${build[@]}" --provenance=false --load --tag ackdrop .
+      - name: The container starts, and the demo works in it
+        run: |
+          docker run --detach --name ackdrop ackdrop
+          docker exec ackdrop /ackdrop ready --timeout 30s
+          docker exec ackdrop /ackdrop demo
+      - uses: actions/upload-artifact@v7.0.1
+        with:
+          name: image-${{ matrix.arch }}
+          path: ${{ runner.temp }}/image-${{ matrix.arch }}.tar
+          overwrite: true
 
-  publish:
-    needs: [packages, image]
+  rehearse:
+    if: github.event_name == 'workflow_dispatch'
+    needs: [install, crate, image]
     runs-on: ubuntu-24.04
-    environment: release
     permissions:
-      contents: write # the release and its files
-      packages: write # the image's tags
-      id-token: write # PyPI
+      contents: read
+      packages: read # to ask for the image's tags
+    services:
+      registry:
+        image: registry:3
+        ports: ['5000:5000']
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
       - uses: actions/checkout@v5.0.0
         with:
           persist-credentials: false
-      # Outside the checkout, because `cargo publish` rejects untracked files.
-      - uses: actions/download-artifact@v5.0.0
+      - uses: actions/download-artifact@v8.0.1
         with:
-          path: ${{ runner.temp }}/files
+          path: files
           merge-multiple: true
-      - name: Release the programs and their checksums
+      - name: Ask the registries what a tag would publish
         run: |
-          cd "$RUNNER_TEMP/files"
-          sha256sum ackdrop-* >SHA256SUMS
-          gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --notes 'See .github/CHANGELOG.md.' ackdrop-* SHA256SUMS
-      - name: One image for both architectures
-        run: |
-          image=ghcr.io/${GITHUB_REPOSITORY,,} version=${GITHUB_REF_NAME#v}
-          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
-          docker buildx imagetools create --tag "$image:$version" --tag "$image:latest" "$image:$version-amd64" "$image:$version-arm64"
-      - name: crates.io
-        run: rustup default 1.95.0 && cargo publish --locked --no-verify
-        env:
-          CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}
-      - name: npm, where the packages with the programs must be there first
-        run: |
-          npm config set //registry.npmjs.org/:_authToken "$NPM_TOKEN"
-          cd "$RUNNER_TEMP/files"
-          for package in ackdrop-{linux,darwin}-*.tgz ackdrop-"${GITHUB_REF_NAME#v}".tgz; do
-            npm publish --access public "./$package"
-          done
-        env:
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
-      - run: mkdir wheels && mv "$RUNNER_TEMP"/files/*.whl wheels
-      - uses: pypa/gh-action-pypi-publish@v1.13.0
+          .github/publish.py github files/github --dry-run
+          .github/publish.py ghcr files --dry-run
+          .github/publish.py crates-io --dry-run
+          .github/publish.py npm files/npm --dry-run
+      - name: Push the image to a registry that ends with this job
+        run: .github/publish.py ghcr files --url http://localhost:5000
+
+  publish-github:
+    if: github.event_name == 'push'
+    needs: [install, crate, image]
+    runs-on: ubuntu-24.04
+    environment: release
+    permissions:
+      contents: write # the release and its files
+    steps:
+      - uses: actions/checkout@v5.0.0
         with:
-          packages-dir: wheels
+          persist-credentials: false
+      - uses: actions/download-artifact@v8.0.1
+        with:
+          name: packages
+          path: files
+      - run: .github/publish.py github files/github
+        env:
+          GH_TOKEN: ${{ github.token }}
+
+  publish-ghcr:
+    if: github.event_name == 'push'
+    needs: [install, crate, image]
+    runs-on: ubuntu-24.04
+    environment: release
+    permissions:
+      contents: read
+      packages: write # the image
+    steps:
+      - uses: actions/checkout@v5.0.0
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v8.0.1
+        with:
+          pattern: image-*
+          path: files
+          merge-multiple: true
+      - name: Push the image; skopeo uses Docker's login
+        run: |
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          .github/publish.py ghcr files
+        env:
+          GH_TOKEN: ${{ github.token }}
+
+  publish-crates-io:
+    if: github.event_name == 'push'
+    needs: [install, crate, image]
+    runs-on: ubuntu-24.04
+    environment: release
+    permissions:
+      contents: read
+      id-token: write # trusted publishing
+    steps:
+      - uses: actions/checkout@v5.0.0
+        with:
+          persist-credentials: false
+      # The first version is published by hand, and until the crate has a trusted publisher, the login below would fail.
+      - name: Ask whether the version is missing
+        id: plan
+        run: |
+          command=$(.github/publish.py crates-io --dry-run)
+          echo "command=$command" >>"$GITHUB_OUTPUT"
+      - if: steps.plan.outputs.command
+        id: login
+        uses: rust-lang/crates-io-auth-action@v1.0.5
+      - if: steps.plan.outputs.command
+        run: rustup default "$RUST" && .github/publish.py crates-io
+        env:
+          CARGO_REGISTRY_TOKEN: ${{ steps.login.outputs.token }}
+
+  publish-pypi:
+    if: github.event_name == 'push'
+    needs: [install, crate, image]
+    runs-on: ubuntu-24.04
+    environment: release
+    permissions:
+      id-token: write # trusted publishing
+    steps:
+      - uses: actions/download-artifact@v8.0.1
+        with:
+          name: packages
+      - uses: pypa/gh-action-pypi-publish@v1.14.2
+        with:
+          packages-dir: pypi
+          skip-existing: true
+
+  publish-npm:
+    if: github.event_name == 'push'
+    needs: [install, crate, image]
+    runs-on: ubuntu-24.04
+    environment: release
+    permissions:
+      contents: read
+      id-token: write # trusted publishing
+    steps:
+      - uses: actions/checkout@v5.0.0
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v8.0.1
+        with:
+          name: packages
+          path: files
+      - uses: actions/setup-node@v6.0.0
+        with:
+          node-version: '^24.5' # Trusted publishing needs npm 11.5.1.
+          package-manager-cache: false
+      - run: .github/publish.py npm files/npm
