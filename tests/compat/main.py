@@ -39,6 +39,9 @@ def read_releases():
     released = {name: set() for name in ALL_SECTIONS}
     for file in HERE.glob("released/*/*.txt"):
         released[file.stem].update(file.read_text().splitlines())
+    if sys.platform != "linux":
+        # Only Linux blocks ports, so the list is empty elsewhere.
+        released["drills"].discard("json ackdrop drill -- COMMAND .direct_connections.blocked_ports[]: integer")
     return released
 
 

@@ -10,6 +10,7 @@ mod limits;
 mod memory;
 mod objects;
 mod record;
+#[cfg(target_os = "linux")]
 mod relay;
 mod serve;
 
