@@ -1,5 +1,6 @@
 //! `ackdrop drill` finds out where a workflow does something twice, and `ackdrop fix` repairs that in an n8n workflow file.
 
+mod accept;
 mod arguments;
 mod file;
 mod fix;
@@ -13,6 +14,7 @@ mod tests;
 mod worker;
 mod workflows;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,6 +51,7 @@ impl Drill {
         }
         // If this process is killed, no earlier report must stay in place.
         self.replace_old_reports("the drill was ended before it had a result")?;
+        let accepted = self.accept.read()?;
         let mut progress = Progress::new()?;
         let server = UsedServer::find(self, drilled, console).await?;
         if server.own.is_none() {
@@ -57,15 +60,18 @@ impl Drill {
                 secrets::clean(&server.client.url)
             ));
         }
-        let result = self.run_with(drilled, &server, &mut progress, console).await;
+        let result = self.run_with(drilled, &server, &accepted, &mut progress, console).await;
         server.stop().await;
-        result
+        let mut set = result?;
+        set.note_unmatched(accepted.into_keys());
+        Ok(set)
     }
 
     async fn run_with(
         &self,
         drilled: Drilled<'_>,
         server: &UsedServer,
+        accepted: &BTreeMap<String, String>,
         progress: &mut Progress,
         console: &mut Console<'_>,
     ) -> Result<DrillSet, CommandError> {
@@ -84,6 +90,8 @@ impl Drill {
         let options = |target| DrillOptions {
             sweep: sweep.clone(),
             stop: stop.clone(),
+            accepted: accepted.clone(),
+            may_accept: self.accept.is_given(),
             ..self.options(drilled, server, &setup, target)
         };
         if let Drilled::File(_) = drilled {

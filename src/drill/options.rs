@@ -68,6 +68,12 @@ pub(crate) struct DrillOptions {
     pub(crate) drilled_nodes: Option<BTreeSet<String>>,
     pub(crate) assumptions: Vec<Assumption>,
     pub(crate) fails_on_lost: bool,
+    /// The names of the duplicates that do not fail the drill, each with its reason.
+    pub(crate) accepted: BTreeMap<String, String>,
+    /// Whether a duplicate may be accepted, so that second faults must follow its scenario too.
+    pub(crate) may_accept: bool,
+    /// What the names of the duplicates begin with.
+    pub(crate) name_prefix: String,
     /// The flags that name the server, its files and the scope, to repeat a scenario.
     pub(crate) flags: String,
     /// Whether the workflow is the demo's, whose flag implies its waits.
@@ -111,6 +117,9 @@ impl DrillOptions {
             drilled_nodes: None,
             assumptions: Vec::new(),
             fails_on_lost: false,
+            accepted: BTreeMap::new(),
+            may_accept: false,
+            name_prefix: String::new(),
             flags: String::new(),
             is_demo: false,
             firewall: None,

@@ -1,8 +1,10 @@
 //! The drills of several workflows, or of several triggers, as one result.
 
+use super::findings::accept::mark_accepted;
 use super::findings::findings;
 use super::outcome::DrillOutcome;
 use super::verdict::Verdict;
+use super::wording::distinct;
 use crate::terminal::printable;
 
 /// What was drilled.
@@ -45,7 +47,9 @@ pub(crate) struct DrillSet {
 
 impl DrillSet {
     /// Adds a drill by its harm: duplicates of money, of messages and of records, then what is unproven, lost and safe.
-    pub(crate) fn add(&mut self, subject: Subject, outcome: DrillOutcome) {
+    pub(crate) fn add(&mut self, subject: Subject, mut outcome: DrillOutcome) {
+        // A doubt that was added after the drill has had all runs judged again.
+        mark_accepted(&mut outcome);
         self.drills.push((subject, outcome));
         self.sort();
     }
@@ -73,6 +77,19 @@ impl DrillSet {
 
     pub(crate) fn verdict(&self) -> Verdict {
         self.drills.first().map_or(Verdict::Safe, |(_, worst)| worst.verdict())
+    }
+
+    /// Returns the accepted names that any drill has found.
+    pub(crate) fn accepted_names(&self) -> Vec<String> {
+        distinct(self.drills.iter().flat_map(|(_, outcome)| outcome.accepted_names()))
+    }
+
+    /// Lets the first drill report those of these accepted names that no drill has found.
+    pub(crate) fn note_unmatched(&mut self, accepted: impl Iterator<Item = String>) {
+        let found = self.accepted_names();
+        if let Some((_, first)) = self.drills.first_mut() {
+            first.unmatched = accepted.filter(|name| !found.contains(name)).collect();
+        }
     }
 
     /// Returns whether any drill makes the command exit with 1.

@@ -1,5 +1,6 @@
 //! Verdicts and findings on runs that are written down here, so that no process starts.
 
+mod accept;
 mod extended;
 pub(crate) mod recording;
 pub(crate) mod replay;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::builder::RangedU64ValueParser;
 use http::Method;
 
+use super::accept::AcceptOptions;
 use super::file::FileOptions;
 use super::fix_arguments::Fix;
 use crate::cli::CommandError;
@@ -79,6 +80,8 @@ pub struct Drill {
     /// Exit with 1 for this verdict too
     #[arg(long, value_name = "VERDICT", value_parser = ["lost"])]
     pub(super) fail_on: Option<String>,
+    #[command(flatten)]
+    pub(super) accept: AcceptOptions,
     /// The most scenarios at one time, where their calls can be told apart
     #[arg(long, value_name = "COUNT", default_value_t = JOBS, value_parser = RangedU64ValueParser::<usize>::from(1..=256))]
     pub(super) jobs: usize,
@@ -133,7 +136,7 @@ A baseline run shows which charges, emails and other writes the workflow makes. 
 Examples:
   ackdrop drill --demo
   ackdrop drill http://localhost:5678/webhook/order -d '{\"order\": \"{run}\", \"email\": \"b@example.com\"}'
-  ackdrop drill -- python worker.py '{run}'
+  ackdrop drill -- python checkout.py '{run}'
   ackdrop drill workflow.json
   ackdrop drill workflows/ --junit drill.xml --markdown drill.md
 
@@ -141,7 +144,7 @@ Each {run} in the URL, the body, a header or the command becomes a new number, s
 The drill uses the ackdrop at --url, else the one on port 8080, else one of its own. A command gets the variables of `ackdrop env`.
 On Linux, what the drill starts cannot connect to web and mail ports directly.
 
-Exit codes: 0 safe, or lost work; 1 a duplicate, or lost work with --fail-on lost; 2 inconclusive, or the drill could not run.";
+Exit codes: 0 safe, lost work, or only accepted duplicates; 1 a duplicate, or lost work with --fail-on lost; 2 inconclusive, or the drill could not run.";
 
 /// What is drilled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -44,7 +44,7 @@ impl Drill {
         if let Some(text) = error {
             return Err(CommandError::Usage(text.to_owned()));
         }
-        written?;
+        self.accept.write(&set, console).and(written)?;
         if let Some(file) = &self.html {
             console.say(&format!("Report:  {}", file.display()));
         }
@@ -126,7 +126,8 @@ impl Drill {
             .seed
             .iter()
             .map(Path::new)
-            .chain(self.provider.iter().map(AsRef::as_ref));
+            .chain(self.provider.iter().map(AsRef::as_ref))
+            .chain(self.accept.files());
         if is_json || inputs.any(|input| input == file) {
             let name = input::name(file);
             return Err(CommandError::Usage(format!(

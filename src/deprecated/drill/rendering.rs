@@ -153,7 +153,7 @@ impl Report {
     /// Returns what can happen too often to one event: `charged twice`, `emailed three times`.
     #[must_use]
     pub fn too_often(&self) -> Vec<String> {
-        summary::too_often(&self.outcome())
+        summary::too_often(&self.outcome(), |_| true)
     }
 
     /// Returns the sentence that says it all.

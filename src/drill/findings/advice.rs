@@ -12,6 +12,9 @@ use crate::drill::wording::and;
 use crate::ledger::summary::Transport;
 use crate::terminal::printable;
 
+const EMAIL_CHOICE: &str =
+    "An email that may have gone out leaves two choices: hand it to a person, or accept a rare second copy.";
+
 /// The words of a finding.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Advice {
@@ -131,6 +134,14 @@ pub(crate) fn for_duplicate(
         Assumed::Repeatable
     } else {
         Assumed::Idempotent
+    };
+    let has_unknown_outcome = matches!(
+        cause,
+        Cause::Retry | Cause::Unguarded | Cause::Sweeper | Cause::Fallback | Cause::ModelRetry
+    );
+    let fix = match effect.class == "email" && !effect.enforces_key && has_unknown_outcome {
+        true => format!("{fix} {EMAIL_CHOICE}"),
+        false => fix,
     };
     let fix = match named_node {
         Some(node) => format!("{}: {fix}", printable(&node)),

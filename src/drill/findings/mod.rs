@@ -1,5 +1,6 @@
 //! Groups the scenarios of a drill into findings: one for each cause, money first, then messages, then records.
 
+pub(crate) mod accept;
 mod advice;
 mod cause;
 mod doubt_advice;
@@ -32,13 +33,15 @@ pub(crate) struct Finding {
     pub(crate) scenarios: Vec<ScenarioName>,
     /// The two calls of the example, if it is a duplicate.
     pub(crate) repeat: Option<Repeat>,
+    /// The stable names of its duplicates: all of an accepted finding, and otherwise those that are not accepted.
+    pub(crate) names: Vec<String>,
 }
 
 /// What the scenarios of one finding have in common.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Key {
-    /// With the group of calls, unless one fix serves all.
-    Duplicate(Cause, Option<usize>),
+    /// With the group of calls, unless one fix serves all, and whether it is accepted.
+    Duplicate(Cause, Option<usize>, bool),
     /// With the group of calls, and for a job that is not back whether it was killed.
     Doubt(Discriminant<Doubt>, Option<usize>, bool),
     Loss(Discriminant<Loss>),
@@ -74,21 +77,22 @@ fn keys<'o>(outcome: &DrillOutcome, result: &'o ScenarioResult) -> Vec<(Key, Opt
             || effect.request.summary.transport == Transport::Sql
             || !effect.is_modelled()
             || !effect.adds_up();
-        let key = match cause(outcome, result, duplicate) {
+        let (cause, group) = match cause(outcome, result, duplicate) {
             Cause::Retry | Cause::Resend | Cause::Sweeper | Cause::Unguarded
                 if has_own_fix && !outcome.target.is_hosted() =>
             {
-                Key::Duplicate(Cause::Retry, duplicate.call.map(group))
+                (Cause::Retry, duplicate.call.map(group))
             }
             cause @ (Cause::Unguarded | Cause::Resend | Cause::Race | Cause::FailedRead | Cause::ShortMemory) => {
-                Key::Duplicate(cause, None)
+                (cause, None)
             }
-            cause => Key::Duplicate(cause, duplicate.call.map(group)),
+            cause => (cause, duplicate.call.map(group)),
         };
-        (key, Some(duplicate))
+        (Key::Duplicate(cause, group, duplicate.is_accepted), Some(duplicate))
     };
     let mut keys: Vec<_> = judgement.duplicates.iter().map(of_duplicate).collect();
-    if let Some(doubt) = judgement.doubt.as_ref().filter(|_| keys.is_empty()) {
+    let verdict = result.verdict();
+    if let Some(doubt) = judgement.doubt.as_ref().filter(|_| verdict == Verdict::Inconclusive) {
         let is_killed = *doubt == Doubt::JobNotRetried && result.run.killed_after.is_some();
         keys.push((
             Key::Doubt(discriminant(doubt), doubt.call().map(group), is_killed),
@@ -96,7 +100,10 @@ fn keys<'o>(outcome: &DrillOutcome, result: &'o ScenarioResult) -> Vec<(Key, Opt
         ));
     }
     // What a run does to later events is a finding, whatever it does to its own.
-    if let Some(loss) = judgement.loss.filter(|_| keys.is_empty() || result.blockage.is_some()) {
+    if let Some(loss) = judgement
+        .loss
+        .filter(|_| verdict == Verdict::Lost || result.blockage.is_some())
+    {
         keys.push((Key::Loss(discriminant(&loss)), None));
     }
     keys
@@ -120,7 +127,7 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
     let mut repeat = None;
     let (mut calls, advice): (Vec<usize>, _) = match (key, duplicate, &example.judgement.doubt, example.judgement.loss)
     {
-        (Key::Duplicate(cause, _), Some(duplicate), ..) => {
+        (Key::Duplicate(cause, ..), Some(duplicate), ..) => {
             let results: Vec<_> = cases.iter().map(|(result, _)| *result).collect();
             repeat = repeat_of(cause, duplicate, &results);
             let nodes = repeat.and_then(|repeat| outcome.node_advice.get(&repeat).cloned());
@@ -180,8 +187,13 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
         .iter()
         .map(|call| outcome.baseline.main_effect(*call).change.category);
     let own = duplicate.map(|duplicate| duplicate.first.change.category);
+    let names = cases.iter().filter_map(|(_, duplicate)| *duplicate).flat_map(|one| {
+        let is_shown = |name: &&String| one.is_accepted || !outcome.accepted.contains_key(*name);
+        one.names.iter().filter(is_shown).cloned()
+    });
     Finding {
         verdict: match key {
+            Key::Duplicate(.., true) => Verdict::Accepted,
             Key::Duplicate(..) => Verdict::Duplicate,
             Key::Doubt(..) => Verdict::Inconclusive,
             Key::Loss(_) => Verdict::Lost,
@@ -192,6 +204,7 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
         history: history::history(outcome, example, duplicate),
         scenarios,
         repeat,
+        names: distinct(names),
     }
 }
 

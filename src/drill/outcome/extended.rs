@@ -32,12 +32,10 @@ impl DrillOutcome {
         if let Some(call) = call {
             judgement.counts[call] = count;
         }
-        judgement.duplicates.push(Duplicate {
-            call,
-            first: own.last().unwrap_or(&later[0]).clone(),
-            repeat: later.last()?.clone(),
-            count,
-        });
+        let first = own.last().unwrap_or(&later[0]);
+        judgement
+            .duplicates
+            .push(Duplicate::new(call, first, later.last()?, count));
         Some(ScenarioResult {
             continues: Some(source.name),
             is_confirmed: true,

@@ -16,8 +16,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use time::macros::format_description;
 
-use self::call_names::MAX_SINGLE_CALLS;
-pub(crate) use self::call_names::{call_names, tell_apart};
+pub(crate) use self::call_names::{MAX_SINGLE_CALLS, call_details, call_names, tell_apart};
 pub(crate) use self::names::CallName;
 pub(crate) use self::network::{DirectConnections, blocked_note};
 use super::observed::{NodeAdvice, Repeat, Request, Run, TryReason};
@@ -25,6 +24,7 @@ use super::options::DrillOptions;
 use super::scenario::{ScenarioName, Step};
 use super::target::{TargetSummary, TargetTraits};
 use super::verdict::{Baseline, Doubt, Duplicate, ScenarioResult, Verdict, judge_baseline};
+use super::wording::distinct;
 
 /// The result of a drill, also of one that is under way.
 #[derive(Clone, Debug, Default)]
@@ -88,6 +88,12 @@ pub(crate) struct DrillOutcome {
     pub(crate) unreached: Vec<String>,
     /// The command that repairs its duplicates, if there is one.
     pub(crate) fix_command: String,
+    /// The names of the duplicates that the user accepts, each with its reason, which may be empty.
+    pub(crate) accepted: BTreeMap<String, String>,
+    /// The accepted names that no drill of the command has found. Only the first drill of a set has them.
+    pub(crate) unmatched: Vec<String>,
+    /// What the names of its duplicates begin with.
+    pub(crate) name_prefix: String,
 }
 
 impl DrillOutcome {
@@ -126,6 +132,8 @@ impl DrillOutcome {
             selection: options.selection(),
             date: today(),
             target: options.traits().clone(),
+            accepted: options.accepted.clone(),
+            name_prefix: options.name_prefix.clone(),
             ..Self::default()
         };
         outcome.judge_again(|_| {});
@@ -287,6 +295,13 @@ impl DrillOutcome {
         let unfinished = (!self.pending.is_empty()).then_some(Verdict::Inconclusive);
         let verdicts = self.results.iter().map(ScenarioResult::verdict).chain(unfinished);
         verdicts.min().unwrap_or(Verdict::Safe)
+    }
+
+    /// Returns the accepted names that the drill has found.
+    pub(crate) fn accepted_names(&self) -> Vec<String> {
+        let duplicates = self.results.iter().flat_map(|result| &result.judgement.duplicates);
+        let names = duplicates.flat_map(|duplicate| &duplicate.names);
+        distinct(names.filter(|name| self.accepted.contains_key(*name)).cloned())
     }
 
     /// Returns whether a result makes the drill exit with 1, unless the drill is inconclusive.

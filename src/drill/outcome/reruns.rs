@@ -34,12 +34,17 @@ impl DrillOutcome {
     pub(crate) fn restore_duplicates(&mut self) {
         for earlier in self.superseded.clone() {
             let later = self.result(earlier.name);
-            let is_as_bad = later.is_some_and(|later| later.verdict() <= earlier.verdict());
+            // In a run that had the drill to itself and waited long, every call is its own.
+            let is_own = |duplicate: &Duplicate| earlier.is_confirmed || earlier.owns(duplicate);
+            let is_as_bad = later.is_some_and(|later| {
+                let is_kept = |one: &Duplicate| later.repeats().any(|other| other.call == one.call);
+                let mut own = earlier.judgement.duplicates.iter().filter(|one| is_own(one));
+                later.verdict() <= earlier.verdict() && own.all(is_kept)
+            });
             if is_as_bad || earlier.repeats().next().is_none() {
                 continue;
             }
-            // In a run that had the drill to itself and waited long, every call is its own.
-            if earlier.is_confirmed || earlier.repeats().any(|duplicate| earlier.owns(duplicate)) {
+            if earlier.repeats().any(is_own) {
                 let is_race = earlier.run.was_parallel && later.is_some_and(|later| !later.run.was_parallel);
                 self.add(ScenarioResult {
                     is_confirmed: true,

@@ -149,7 +149,8 @@ pub(crate) fn second_faults(
     let without_fault = ScenarioResult::new(baseline, ScenarioName::BASELINE, baseline.whole_run.clone());
     let is_usable = |result: &&ScenarioResult| {
         let name = result.name;
-        let has_passed = result.verdict() > Verdict::Inconclusive && name != ScenarioName::BASELINE;
+        let may_pass = options.may_accept && result.judgement.doubt.is_none();
+        let has_passed = (result.verdict() > Verdict::Inconclusive || may_pass) && name != ScenarioName::BASELINE;
         has_passed && name.second.is_none() && !options.kills_worker(name)
     };
     let mut firsts: Vec<_> = results.iter().filter(is_usable).chain([&without_fault]).collect();

@@ -20,17 +20,28 @@ const GREEN: &str = "#2e7d32";
 
 /// Draws what was found, in a few words.
 pub(crate) fn badge(outcome: &DrillOutcome) -> String {
+    with_accepted(outcome, outcome.accepted_names().len())
+}
+
+/// Does the same for the worst drill of a set that has so many accepted duplicates.
+pub(super) fn with_accepted(outcome: &DrillOutcome, accepted: usize) -> String {
+    let new = too_often(outcome, |one| !one.is_accepted);
     let is_changed = runtime(outcome).is_some_and(|(_, changes)| changes.iter().any(|change| change.may_be_guard));
     let (text, color) = match outcome.verdict() {
-        Verdict::Duplicate => (shortened(&and(&too_often(outcome)), MAX_TEXT), RED),
+        Verdict::Duplicate => (shortened(&and(&new), MAX_TEXT), RED),
         Verdict::Inconclusive => ("inconclusive".to_owned(), GREY),
         Verdict::Lost => (
             "work can be lost".to_owned(),
             if outcome.has_failure() { RED } else { AMBER },
         ),
         _ if !outcome.is_whole => ("not everything was tried".to_owned(), GREY),
+        Verdict::Accepted => ("no new duplicate".to_owned(), if is_changed { GREY } else { AMBER }),
         _ if is_changed => ("nothing twice, in a changed workflow".to_owned(), GREY),
         Verdict::Review | Verdict::Safe => ("nothing happens twice".to_owned(), GREEN),
+    };
+    let text = match accepted {
+        0 => text,
+        count => format!("{text}, {count} accepted"),
     };
     let version = outcome
         .target
@@ -39,7 +50,9 @@ pub(crate) fn badge(outcome: &DrillOutcome) -> String {
         .map(|runtime| format!(" {} {}.", runtime.name, runtime.version));
     let title = format!("{}{} {}", sentence(outcome), version.unwrap_or_default(), outcome.date);
     let title = match outcome.verdict() {
-        Verdict::Review | Verdict::Safe => format!("{title}. {}", limits::as_lines(outcome).replace('\n', " ")),
+        Verdict::Accepted | Verdict::Review | Verdict::Safe => {
+            format!("{title}. {}", limits::as_lines(outcome).replace('\n', " "))
+        }
         _ => title,
     };
     let width = |text: &str| {

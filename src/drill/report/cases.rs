@@ -1,6 +1,6 @@
 //! The scenarios as test cases, for JUnit. They fail exactly when the exit code is not 0.
 
-use super::summary::note;
+use super::summary::{accept_flags, acceptances, note};
 use crate::drill::findings::findings;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::ScenarioName;
@@ -17,15 +17,19 @@ pub(crate) fn test_cases(outcome: &DrillOutcome) -> Vec<TestCase> {
             _ if outcome.is_failure(result) => "failure",
             Verdict::Inconclusive => "error",
             // The drill passes, but this is no success.
-            Verdict::Lost => "skipped",
+            Verdict::Lost | Verdict::Accepted => "skipped",
             _ if result.untried().is_some() => "skipped",
             _ => return (title(result.name), None),
         };
         let own = findings
             .iter()
             .filter(|finding| finding.scenarios.contains(&result.name));
-        let lines = own.flat_map(|finding| [&finding.advice.title, &finding.advice.why, &finding.advice.fix]);
-        let text: String = lines.flat_map(|line| [line.as_str(), "\n"]).collect();
+        let lines = own.flat_map(|finding| {
+            let advice = [&finding.advice.title, &finding.advice.why, &finding.advice.fix].map(String::clone);
+            let flags = accept_flags(finding).map(|flags| format!("To accept it: {flags}"));
+            advice.into_iter().chain(acceptances(outcome, finding)).chain(flags)
+        });
+        let text: String = lines.map(|line| line + "\n").collect();
         let text = match outcome.repeat(result.name) {
             command if command.is_empty() => text,
             command => format!("{text}Repeat it: {command}"),

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::escaped;
-use super::summary::{note, remarks, runtime, sentence, too_often};
+use super::summary::{accept_flags, acceptances, note, remarks, runtime, sentence, too_often};
 use super::table::table;
 use super::timeline::write_timeline;
 use crate::drill::findings::{Finding, capitalized, findings};
@@ -28,13 +28,14 @@ pub(crate) fn document(title: &str, date: &str, content: &str) -> String {
 }
 
 pub(super) fn main(outcome: &DrillOutcome) -> String {
-    let headline = too_often(outcome).into_iter().map(|text| escaped(&text));
+    let headline = too_often(outcome, |one| !one.is_accepted);
+    let headline = headline.into_iter().map(|text| escaped(&text));
     let headline = headline.fold(escaped(&sentence(outcome)), |headline, text| {
         headline.replace(&text, &format!("<em>{text}</em>"))
     });
     let mut page = format!(
         "<main data-verdict=\"{}\">\n<h1>{headline}</h1>\n",
-        outcome.verdict().name()
+        style(outcome.verdict())
     );
     let mut linked = write_table(outcome, &mut page);
     let findings = findings(outcome);
@@ -62,6 +63,14 @@ pub(super) fn main(outcome: &DrillOutcome) -> String {
     linked.splice(0..0, findings.iter().map(|finding| finding.scenarios[0]));
     write_scenarios(outcome, &linked, &mut page);
     page + "</main>\n"
+}
+
+/// Returns the name by which the style sheet knows a verdict.
+pub(super) fn style(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Accepted => "accepted",
+        _ => verdict.name(),
+    }
 }
 
 /// Writes the table, and returns the scenarios that it links to.
@@ -94,6 +103,7 @@ fn write_table(outcome: &DrillOutcome, page: &mut String) -> Vec<ScenarioName> {
                 Verdict::Duplicate => ("n x", "duplicate"),
                 Verdict::Inconclusive => ("n q", "unproven"),
                 Verdict::Lost => ("n q", "lost"),
+                Verdict::Accepted => ("n a", "accepted"),
                 Verdict::Review | Verdict::Safe => ("n", cell.mark()),
             };
             let link = anchor(cell.scenario);
@@ -114,6 +124,12 @@ fn write_finding(outcome: &DrillOutcome, finding: &Finding, page: &mut String) {
     let advice = &finding.advice;
     let [title, why, fix] = [&advice.title, &advice.why, &advice.fix].map(|text| escaped(&text.replace('\n', " ")));
     let _ = write!(page, "<li><strong>{title}</strong>{why} <b>{fix}</b>");
+    for line in acceptances(outcome, finding) {
+        let _ = write!(page, "<p class=\"accepted\">{}</p>", escaped(&line));
+    }
+    if let Some(flags) = accept_flags(finding) {
+        let _ = write!(page, "<p class=\"repeat\">To accept it: {}</p>", code(&flags));
+    }
     if let Some(flag) = &advice.assume {
         let _ = write!(
             page,

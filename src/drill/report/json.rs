@@ -25,7 +25,7 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
     let reads = (0..outcome.baseline.reads.len())
         .map(|read| json!({"read": read + 1, "name": outcome.read_name(read).title()}));
     let reasons = (0..outcome.names.len()).filter_map(|call| {
-        let mut duplicates = findings.iter().filter(|finding| finding.verdict == Verdict::Duplicate);
+        let mut duplicates = findings.iter().filter(|finding| finding.verdict.name() == "duplicate");
         let advice = &duplicates.find(|finding| finding.calls.contains(&call))?.advice;
         Some(json!({"call": call + 1, "why": advice.why, "change": advice.fix}))
     });
@@ -38,10 +38,14 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
     let direct = &outcome.direct;
     let blocked =
         (direct.blocked.iter()).map(|(call, count)| json!({"host": call.host, "port": call.port, "count": count}));
+    let accepted = outcome.accepted_names();
     let mut shown = json!({
-        "verdict": outcome.verdict().name(),
+        "verdict": verdict_name(outcome.verdict(), !accepted.is_empty()),
+        "verdict_without_accepted": without_accepted(outcome.verdict()),
+        "accepted": accepted,
+        "accepted_not_found": outcome.unmatched,
         "sentence": sentence(outcome),
-        "too_often": too_often(outcome),
+        "too_often": too_often(outcome, |_| true),
         "findings": findings.iter().map(|one| finding(outcome, one)).collect::<Vec<_>>(),
         "calls": calls.collect::<Vec<_>>(),
         "reads": reads.collect::<Vec<_>>(),
@@ -75,6 +79,19 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
     shown
 }
 
+/// Returns the name of a verdict. An accepted duplicate is still a duplicate.
+pub(super) fn verdict_name(verdict: Verdict, has_duplicate: bool) -> &'static str {
+    if has_duplicate { Verdict::Duplicate } else { verdict }.name()
+}
+
+/// Returns the name of the verdict that decides the exit code.
+fn without_accepted(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Accepted => Verdict::Safe.name(),
+        _ => verdict.name(),
+    }
+}
+
 fn cell(outcome: &DrillOutcome, result: &ScenarioResult) -> Value {
     let (name, judgement) = (result.name, &result.judgement);
     let own = judgement
@@ -89,7 +106,7 @@ fn cell(outcome: &DrillOutcome, result: &ScenarioResult) -> Value {
         "call": name.call.map(|call| call + 1),
         "read": name.read.map(|read| read + 1),
         "fault": name.faults(),
-        "verdict": result.verdict().name(),
+        "verdict": verdict_name(result.verdict(), !judgement.duplicates.is_empty()),
         "review": result.verdict() == Verdict::Review,
         "count": name.call.map(|call| judgement.counts[call]),
         "counts": judgement.counts,
@@ -106,6 +123,8 @@ fn cell(outcome: &DrillOutcome, result: &ScenarioResult) -> Value {
 fn finding(outcome: &DrillOutcome, finding: &Finding) -> Value {
     json!({
         "verdict": finding.verdict.name(),
+        "names": finding.names,
+        "accepted": finding.verdict == Verdict::Accepted,
         "category": finding.category,
         "calls": finding.calls.iter().map(|call| call + 1).collect::<Vec<_>>(),
         "title": finding.advice.title,

@@ -155,9 +155,13 @@ fn beyond_plan(outcome: &DrillOutcome) -> Option<String> {
     })
 }
 
-/// Returns both lists for a report that has no other place for them.
+/// Returns these lists for a report that has no other place for them.
 pub(crate) fn as_lines(outcome: &DrillOutcome) -> String {
-    let lists = [("Assumed", assumptions(outcome)), ("Not tried", omissions(outcome))];
+    let lists = [
+        ("Assumed", assumptions(outcome)),
+        ("Not tried", omissions(outcome)),
+        ("Accepted, but not found", outcome.unmatched.clone()),
+    ];
     let lines = lists.into_iter().filter(|(_, list)| !list.is_empty());
     let lines: Vec<_> = lines
         .map(|(label, list)| format!("{label}: {}.", list.join("; ")))

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::set::{line, summary};
-use super::summary::{remarks, runtime};
+use super::summary::{accept_flags, acceptances, remarks, runtime};
 use super::table::{TableCell, table};
 use super::text::mark;
 use crate::drill::findings::{Advice, findings};
@@ -67,6 +67,12 @@ fn details(outcome: &DrillOutcome) -> String {
             plain(why),
             plain(fix)
         );
+        for line in acceptances(outcome, &finding) {
+            let _ = writeln!(out, "  **{}**", plain(&line));
+        }
+        if let Some(flags) = accept_flags(&finding) {
+            let _ = writeln!(out, "  Accept it with `{flags}`.");
+        }
         if let Some(flag) = assume {
             out += &code("If it is harmless:", flag);
         }

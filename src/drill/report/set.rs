@@ -5,7 +5,8 @@ use std::fmt::Write as _;
 use serde_json::{Value, json};
 
 use super::escaped;
-use super::html::{document, main};
+use super::html::{document, main, style};
+use super::json::verdict_name;
 use super::summary::sentence;
 use super::text::{headline, mark, wrapped};
 use crate::drill::outcome::{DrillOutcome, today};
@@ -18,13 +19,14 @@ pub(crate) fn summary(set: &DrillSet) -> String {
     let count = |verdict: Verdict| {
         set.drills()
             .iter()
-            .filter(|(_, outcome)| outcome.verdict().name() == verdict.name())
+            .filter(|(_, outcome)| style(outcome.verdict()) == style(verdict))
             .count()
     };
     let parts = [
         (Verdict::Duplicate, "with a duplicate"),
         (Verdict::Inconclusive, "inconclusive"),
         (Verdict::Lost, "with lost work"),
+        (Verdict::Accepted, "with only accepted duplicates"),
         (Verdict::Safe, "safe"),
     ];
     let parts: Vec<_> = parts
@@ -100,6 +102,9 @@ pub(crate) fn json(set: &DrillSet) -> Value {
         ..DrillOutcome::default()
     };
     let mut shown = super::json(set.drills().first().map_or(&empty, |(_, worst)| worst));
+    let accepted = set.accepted_names();
+    shown["verdict"] = verdict_name(set.verdict(), !accepted.is_empty()).into();
+    shown["accepted"] = accepted.into();
     shown["sentence"] = summary(set).into();
     shown["workflows"] = set
         .drills()
@@ -121,7 +126,7 @@ pub(crate) fn html(set: &DrillSet) -> String {
     let title = summary(set);
     let mut page = format!(
         "<main data-verdict=\"{}\">\n<h1>{}</h1>\n<ul class=\"workflows\">\n",
-        set.verdict().name(),
+        style(set.verdict()),
         escaped(&title)
     );
     let mut reports = String::new();
@@ -158,9 +163,7 @@ pub(crate) fn section(id: &str, title: &str, outcome: &DrillOutcome) -> String {
 
 /// Draws the worst drill. A set without any proves nothing.
 pub(crate) fn badge(set: &DrillSet) -> String {
-    super::badge(
-        set.drills()
-            .first()
-            .map_or(&DrillOutcome::default(), |(_, worst)| worst),
-    )
+    let empty = DrillOutcome::default();
+    let worst = set.drills().first().map_or(&empty, |(_, worst)| worst);
+    super::badge::with_accepted(worst, set.accepted_names().len())
 }

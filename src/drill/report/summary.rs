@@ -1,20 +1,21 @@
 //! The sentences that all forms of the report share.
 
 use super::limits::{assumptions, omissions};
+use crate::drill::findings::Finding;
 use crate::drill::observed::RunFailure;
 use crate::drill::options::duration_text;
 use crate::drill::outcome::{CallName, DrillOutcome, network};
 use crate::drill::scenario::{Redelivery, ScenarioName};
 use crate::drill::target::{NodeChange, Runtime};
-use crate::drill::verdict::{Doubt, Loss, ScenarioResult, Verdict, like_payments};
+use crate::drill::verdict::{Doubt, Duplicate, Loss, ScenarioResult, Verdict, like_payments};
 use crate::drill::wording::{and, counted, distinct, in_quotes, times};
 use crate::ledger::summary::Category;
 use crate::terminal::printable;
 
 /// Returns what can happen too often to one event, the worst first: `charged twice`, `emailed three times`.
-pub(crate) fn too_often(outcome: &DrillOutcome) -> Vec<String> {
+pub(crate) fn too_often(outcome: &DrillOutcome, is_wanted: fn(&Duplicate) -> bool) -> Vec<String> {
     let all = outcome.results.iter().flat_map(|result| {
-        let duplicates = result.judgement.duplicates.iter();
+        let duplicates = result.judgement.duplicates.iter().filter(|one| is_wanted(one));
         duplicates.map(move |one| {
             (
                 one.first.change.category,
@@ -49,8 +50,10 @@ pub(crate) fn sentence(outcome: &DrillOutcome) -> String {
 
 fn verdict_sentence(outcome: &DrillOutcome) -> String {
     let event = &outcome.event;
-    match outcome.verdict() {
-        Verdict::Duplicate => format!("One {event} can be {}.", and(&too_often(outcome))),
+    let [new, accepted] = [|one: &Duplicate| !one.is_accepted, |one: &Duplicate| one.is_accepted]
+        .map(|is_wanted: fn(&Duplicate) -> bool| and(&too_often(outcome, is_wanted)));
+    let verdict = match outcome.verdict() {
+        Verdict::Duplicate => format!("One {event} can be {new}."),
         Verdict::Inconclusive if outcome.names.is_empty() => "Inconclusive: the drill could not run.".to_owned(),
         Verdict::Inconclusive => {
             format!("Inconclusive: the drill cannot tell whether one {event} is done only once.")
@@ -59,24 +62,49 @@ fn verdict_sentence(outcome: &DrillOutcome) -> String {
             "The work for one {event} can be lost. That kept the drill from trying {}.",
             counted(outcome.blocked.len(), "scenario")
         ),
-        Verdict::Lost => format!("The work for one {event} can be lost. Nothing happened twice."),
+        Verdict::Lost if accepted.is_empty() => {
+            format!("The work for one {event} can be lost. Nothing happened twice.")
+        }
+        Verdict::Lost => format!("The work for one {event} can be lost."),
+        Verdict::Accepted => format!("No new duplicate in {}.", counted(outcome.tried(), "scenario")),
         Verdict::Review | Verdict::Safe => {
             format!(
                 "Nothing happened twice to one {event} in {}.",
                 counted(outcome.tried(), "scenario")
             )
         }
+    };
+    match accepted.as_str() {
+        "" => verdict,
+        _ if accepted == new => format!("{verdict} Another cause of that is accepted."),
+        _ => format!("{verdict} Accepted: one {event} can be {accepted}."),
     }
+}
+
+/// Returns the flags that would accept a finding, if it is a duplicate that fails the drill.
+pub(super) fn accept_flags(finding: &Finding) -> Option<String> {
+    let flags: Vec<_> = finding.names.iter().map(|name| format!("--accept {name}")).collect();
+    (finding.verdict == Verdict::Duplicate && !flags.is_empty()).then(|| flags.join(" "))
+}
+
+/// Returns the names of an accepted finding, each with the user's reason.
+pub(super) fn acceptances(outcome: &DrillOutcome, finding: &Finding) -> Vec<String> {
+    let line = |name: &String| match outcome.accepted.get(name)?.as_str() {
+        "" => Some(format!("Accepted as {name}")),
+        reason => Some(format!("Accepted as {name}: {reason}")),
+    };
+    finding.names.iter().filter_map(line).collect()
 }
 
 /// Returns the end of a scenario in a few words; empty if everything happened once.
 pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
     let judgement = &result.judgement;
-    let duplicates = judgement.duplicates.iter();
-    let duplicates =
-        distinct(duplicates.map(|one| format!("{} {}", outcome.name_of(result, one).done, times(one.count))));
+    let duplicates = distinct(judgement.duplicates.iter().map(|one| {
+        let accepted = if one.is_accepted { " (accepted)" } else { "" };
+        format!("{} {}{accepted}", outcome.name_of(result, one).done, times(one.count))
+    }));
     let words = match (&judgement.doubt, judgement.loss) {
-        _ if !duplicates.is_empty() => return and(&duplicates),
+        _ if matches!(result.verdict(), Verdict::Duplicate | Verdict::Accepted) => return and(&duplicates),
         (Some(Doubt::NotFired), _) => "the fault never fired",
         (Some(Doubt::JobNotRetried), _) => "the job did not come back",
         (Some(Doubt::Disturbed(_)), _) => "disturbed",
@@ -137,6 +165,7 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
     let when = |is_true: bool, text: &str| if is_true { text.to_owned() } else { String::new() };
     let all = [
         ("Repair", when(has_repair, &outcome.fix_command)),
+        ("Accepted, but not found", and(&outcome.unmatched)),
         ("Review", when(reviews > 0, &review)),
         (
             "Not in the baseline",
@@ -195,7 +224,7 @@ pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>
 
 fn like_payments_warning(outcome: &DrillOutcome) -> Option<(String, Vec<ScenarioName>)> {
     let baseline = outcome.result(ScenarioName::BASELINE);
-    let is_finding = baseline.is_some_and(|result| result.verdict() == Verdict::Duplicate);
+    let is_finding = baseline.is_some_and(|result| !result.judgement.duplicates.is_empty());
     let [first, second] = like_payments(&outcome.baseline).filter(|_| !is_finding)?;
     let text = format!(
         "Calls {} and {} are payments with the same customer, amount, description and metadata. Check that both are meant.",

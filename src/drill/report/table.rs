@@ -41,6 +41,7 @@ impl TableCell {
             Verdict::Duplicate => "✗",
             Verdict::Inconclusive => "?",
             Verdict::Lost => "lost",
+            Verdict::Accepted => "○",
             Verdict::Review => "review",
             Verdict::Safe => "",
         }
@@ -120,14 +121,10 @@ fn cell(result: &ScenarioResult, call: usize) -> Option<TableCell> {
         .as_ref()
         .is_some_and(|doubt| doubt.call().map_or(is_own, |own| own == call));
     let is_missing = judgement.missing.contains(&call);
+    let duplicate = judgement.duplicates.iter().find(|one| one.call == Some(call));
     let verdict = match () {
-        () if judgement
-            .duplicates
-            .iter()
-            .any(|duplicate| duplicate.call == Some(call)) =>
-        {
-            Verdict::Duplicate
-        }
+        () if duplicate.is_some_and(|one| !one.is_accepted) => Verdict::Duplicate,
+        () if duplicate.is_some() && result.verdict() != Verdict::Inconclusive => Verdict::Accepted,
         () if is_doubted => Verdict::Inconclusive,
         () if judgement.loss.is_some()
             && (is_missing || (is_own && judgement.missing.is_empty()))
@@ -135,6 +132,7 @@ fn cell(result: &ScenarioResult, call: usize) -> Option<TableCell> {
         {
             Verdict::Lost
         }
+        () if duplicate.is_some() => Verdict::Accepted,
         () if judgement.is_reported && (is_missing || is_own) && result.verdict() == Verdict::Review => Verdict::Review,
         () if is_own || count > 1 => Verdict::Safe,
         () => return None,

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use unicode_width::UnicodeWidthStr as _;
 
-use super::summary::{remarks, runtime, sentence};
+use super::summary::{accept_flags, acceptances, remarks, runtime, sentence};
 use super::table::{Table, TableCell, narrow_table, table};
 use crate::drill::findings::findings;
 use crate::drill::outcome::DrillOutcome;
@@ -34,6 +34,12 @@ pub(crate) fn text(outcome: &DrillOutcome, color: bool) -> String {
         }
         if !advice.fix.is_empty() {
             let _ = writeln!(out, "  {}", wrapped(&format!("Fix: {}", advice.fix), 2));
+        }
+        for line in acceptances(outcome, &finding) {
+            let _ = writeln!(out, "  {}", wrapped(&line, 2));
+        }
+        if let Some(flags) = accept_flags(&finding) {
+            let _ = writeln!(out, "  To accept it: {}", command(&flags, 16));
         }
         if let Some(flag) = &advice.assume {
             let _ = writeln!(out, "  If it is harmless: {}", command(flag, 21));
@@ -81,6 +87,7 @@ pub(crate) fn mark(verdict: Verdict) -> (&'static str, &'static str) {
         Verdict::Duplicate => ("✗", "1;31"),
         Verdict::Inconclusive => ("?", "1;33"),
         Verdict::Lost => ("!", "1;33"),
+        Verdict::Accepted => ("○", "33"),
         Verdict::Review | Verdict::Safe => ("✓", "32"),
     }
 }

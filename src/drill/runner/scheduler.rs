@@ -19,6 +19,7 @@ use super::session::{Pace, Session};
 use crate::client::ModelSession;
 use crate::drill::assumption::is_excused;
 use crate::drill::error::DrillError;
+use crate::drill::findings::accept::mark_accepted;
 use crate::drill::findings::collect_advice;
 use crate::drill::observed::{EndKind, RunFailure};
 use crate::drill::options::DrillOptions;
@@ -132,6 +133,7 @@ pub(crate) async fn run(
     };
     outcome.doubt = doubt;
     outcome.judge_again(|_| {});
+    mark_accepted(&mut outcome);
     collect_advice(&mut outcome, &*options.target);
     Ok(outcome)
 }

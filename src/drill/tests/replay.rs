@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::recording::{RecordedResult, RecordedRuns};
 use crate::client::SuiteClient;
+use crate::drill::findings::accept::mark_accepted;
 use crate::drill::findings::collect_advice;
 use crate::drill::options::{ClockAccess, DrillOptions};
 use crate::drill::outcome::DrillOutcome;
@@ -113,6 +114,7 @@ pub(crate) fn replay(
         .map(Doubt::Replaced)
         .or(closing_doubt);
     outcome.judge_again(|_| {});
+    mark_accepted(&mut outcome);
     collect_advice(&mut outcome, &*options.target);
     outcome
 }

@@ -24,12 +24,7 @@ pub(super) fn created_again(baseline: &Baseline, run: &Run, extras: &[Effect]) -
         earlier.any(|read| finds_in_baseline(baseline, read, extra, &run.id))
     };
     let created = extras.iter().filter(is_new).find(is_found)?;
-    Some(Duplicate {
-        call: None,
-        first: created.clone(),
-        repeat: created.clone(),
-        count: 2,
-    })
+    Some(Duplicate::new(None, created, created, 2))
 }
 
 fn finds_in_baseline(baseline: &Baseline, read: &Request, created: &Effect, run: &str) -> bool {

@@ -45,6 +45,8 @@ pub(crate) enum Verdict {
     Duplicate,
     Inconclusive,
     Lost,
+    /// A duplicate that the user accepts.
+    Accepted,
     /// Safe, because the job was handed to a person.
     Review,
     Safe,
@@ -54,7 +56,7 @@ impl Verdict {
     /// Returns its name in JSON.
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Self::Duplicate => "duplicate",
+            Self::Duplicate | Self::Accepted => "duplicate",
             Self::Inconclusive => "inconclusive",
             Self::Lost => "lost",
             Self::Review | Self::Safe => "safe",
@@ -90,6 +92,25 @@ pub(crate) struct Duplicate {
     pub(crate) first: Effect,
     pub(crate) repeat: Effect,
     pub(crate) count: usize,
+    /// All its copies in their order, if there are more than two.
+    pub(crate) copies: Vec<Effect>,
+    /// Its stable names, one for each cause. They are given when the drill has ended.
+    pub(crate) names: Vec<String>,
+    pub(crate) is_accepted: bool,
+}
+
+impl Duplicate {
+    pub(crate) fn new(call: Option<usize>, first: &Effect, repeat: &Effect, count: usize) -> Self {
+        Self {
+            call,
+            first: first.clone(),
+            repeat: repeat.clone(),
+            count,
+            copies: Vec::new(),
+            names: Vec::new(),
+            is_accepted: false,
+        }
+    }
 }
 
 /// Why work was lost.
@@ -108,9 +129,10 @@ pub(crate) enum Loss {
 impl Judgement {
     pub(crate) fn verdict(&self) -> Verdict {
         match self {
-            _ if !self.duplicates.is_empty() => Verdict::Duplicate,
+            _ if self.duplicates.iter().any(|one| !one.is_accepted) => Verdict::Duplicate,
             Self { doubt: Some(_), .. } => Verdict::Inconclusive,
             Self { loss: Some(_), .. } => Verdict::Lost,
+            _ if !self.duplicates.is_empty() => Verdict::Accepted,
             Self { is_reported: true, .. } => Verdict::Review,
             _ => Verdict::Safe,
         }
@@ -210,13 +232,9 @@ impl Judgement {
         };
         let call = baseline.expected[*at].call;
         self.doubt = Some(Doubt::OtherContent(call));
+        let first = comparison.found[*at].first();
         self.possible_duplicates
-            .extend(comparison.found[*at].first().map(|first| Duplicate {
-                call: Some(call),
-                first: first.clone(),
-                repeat: effect.clone(),
-                count: 2,
-            }));
+            .extend(first.map(|first| Duplicate::new(Some(call), first, effect, 2)));
     }
 
     /// Turns into a doubt each duplicate that a second run made behind a guard which the drill has replaced.
@@ -305,12 +323,10 @@ impl Judgement {
         let keys: BTreeSet<_> = left.iter().map(|effect| effect.key()).collect();
         let has_one_key = keys.len() == 1 && first.key().is_some() && left.len() > 1;
         let repeat = left.iter().find(|effect| effect.key() != first.key()).or(left.get(1));
-        let duplicate = Duplicate {
-            call,
-            first: (*first).clone(),
-            repeat: (*repeat.unwrap_or(last)).clone(),
-            count,
-        };
+        let mut duplicate = Duplicate::new(call, first, repeat.unwrap_or(last), count);
+        if count > 2 {
+            duplicate.copies = left.iter().copied().cloned().collect();
+        }
         match call {
             Some(call) if first.change.action == Action::Unknown => {
                 self.doubt = Some(Doubt::UnknownWrite(call));

@@ -12,6 +12,7 @@ use super::doubts::UnreachedWrite;
 use super::target::WorkflowTarget;
 use super::workflow::{ONLY_READS, Workflow};
 use crate::client::SuiteClient;
+use crate::drill::findings::accept::name::workflow_prefix;
 use crate::drill::options::DrillOptions;
 use crate::drill::outcome::{DrillOutcome, blocked_note};
 use crate::drill::runner::{DrillStep, run_to_outcome};
@@ -262,6 +263,8 @@ impl Pass<'_> {
             arguments,
         )));
         options.drilled_nodes = series.for_repair.is_some().then(|| self.drilled_nodes(&case.trigger));
+        let given = &workflows.given[case.workflow];
+        options.name_prefix = workflow_prefix(given.shown(), given.name());
         let mut outcome = run_to_outcome(&options, &series.steps).await;
         #[cfg(test)]
         crate::drill::tests::recording::note("history", &*analysis.history());

@@ -1,0 +1,91 @@
+//! The flags with which a drill accepts known duplicates, and the files that they name.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::output::{check_folder, write};
+use crate::cli::{CommandError, Console};
+use crate::drill::findings::accept::file;
+use crate::drill::findings::accept::name::parse_name;
+use crate::drill::findings::findings;
+use crate::drill::set::DrillSet;
+use crate::drill::wording::counted;
+use crate::input;
+
+/// The largest accept file, in MiB.
+const LARGEST_MIB: u64 = 16;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct AcceptOptions {
+    /// Do not fail for this known duplicate, named as the report prints it: email-receipt:retry; repeatable
+    #[arg(long, value_name = "NAME", value_parser = parse_name)]
+    accept: Vec<String>,
+    /// Accept the duplicates in this file; each line has a name, and then the reason
+    #[arg(long, value_name = "FILE")]
+    accept_file: Option<PathBuf>,
+    /// Add the duplicates that this drill finds to this file, for --accept-file
+    #[arg(long, value_name = "FILE")]
+    write_accept_file: Option<PathBuf>,
+}
+
+impl AcceptOptions {
+    pub(super) fn is_given(&self) -> bool {
+        !self.accept.is_empty() || self.files().next().is_some()
+    }
+
+    pub(super) fn files(&self) -> impl Iterator<Item = &Path> {
+        self.accept_file
+            .iter()
+            .chain(&self.write_accept_file)
+            .map(AsRef::as_ref)
+    }
+
+    /// Returns the accepted names with their reasons. Also checks the file to write, so that no drill is run in vain.
+    pub(super) fn read(&self) -> Result<BTreeMap<String, String>, CommandError> {
+        if self.files().any(|path| path == Path::new(input::STDIN)) {
+            return Err(CommandError::Usage("an accept file must be a file, not `-`".to_owned()));
+        }
+        self.text_to_extend()?;
+        let mut reasons: BTreeMap<_, _> = self.accept.iter().map(|name| (name.clone(), String::new())).collect();
+        // One command may both read the file and create it.
+        let is_to_be_created = |path: &PathBuf| Some(path) == self.write_accept_file.as_ref() && !path.exists();
+        if let Some(path) = self.accept_file.as_ref().filter(|path| !is_to_be_created(path)) {
+            reasons.extend(parse(path, &input::read_file(path, LARGEST_MIB)?)?);
+        }
+        Ok(reasons)
+    }
+
+    /// Adds the duplicates to the file of `--write-accept-file`. Its lines and comments stay.
+    pub(super) fn write(&self, set: &DrillSet, console: &mut Console<'_>) -> Result<(), CommandError> {
+        let Some(path) = &self.write_accept_file else {
+            return Ok(());
+        };
+        let all: Vec<_> = set.drills().iter().flat_map(|(_, outcome)| findings(outcome)).collect();
+        let (text, added) = file::extended(&self.text_to_extend()?, &all);
+        if added > 0 || !path.exists() {
+            write(path, &text)?;
+        }
+        let advice = match added {
+            0 => "",
+            _ => " Write your reason behind each one that you accept, remove the others, and drill with --accept-file.",
+        };
+        let added = counted(added, "name");
+        console.say(&format!("Added {added} to {}.{advice}", path.display()));
+        Ok(())
+    }
+
+    fn text_to_extend(&self) -> Result<String, CommandError> {
+        match &self.write_accept_file {
+            Some(path) if path.is_file() || path.is_dir() => {
+                let text = input::read_file(path, LARGEST_MIB)?;
+                parse(path, &text).and(Ok(text))
+            }
+            Some(path) => check_folder(path).and(Ok(String::new())),
+            None => Ok(String::new()),
+        }
+    }
+}
+
+fn parse(path: &Path, text: &str) -> Result<BTreeMap<String, String>, CommandError> {
+    file::parse(text).map_err(|why| CommandError::Usage(format!("{}, {why}", input::name(path))))
+}

@@ -1,0 +1,227 @@
+//! Accepted duplicates: their names, what they must not hide, and how each report shows them.
+
+use serde_json::{Value, json};
+
+use super::replay::options_for;
+use super::{baseline, outcome, run};
+use crate::drill::findings::accept::file;
+use crate::drill::findings::accept::name::{parse_name, workflow_prefix};
+use crate::drill::findings::findings;
+use crate::drill::observed::{Run, TryReason};
+use crate::drill::outcome::DrillOutcome;
+use crate::drill::report;
+use crate::drill::set::{DrillSet, Subject};
+use crate::drill::verdict::{Doubt, Verdict};
+
+const RETRY: &str = "email-receipt:retry";
+
+fn retried(number: u64) -> (&'static str, Run) {
+    let run = run(number).sends_receipt().loses_response().sends_receipt();
+    ("1:no-answer", run)
+}
+
+fn accepting(names: &[&str], outcomes: impl IntoIterator<Item = DrillOutcome>) -> DrillSet {
+    let mut set = DrillSet::default();
+    let names = || names.iter().map(|name| (*name).to_owned());
+    for mut outcome in outcomes {
+        outcome.accepted = names().map(|name| (name, "A <rare> copy".to_owned())).collect();
+        outcome.is_whole = true;
+        set.add(Subject::default(), outcome);
+    }
+    set.note_unmatched(names());
+    set
+}
+
+fn receipts(runs: Vec<(&str, Run)>) -> DrillOutcome {
+    outcome(baseline(Run::sends_receipt), runs)
+}
+
+/// Returns the names of the findings that fail the drill.
+fn new_names(set: &DrillSet) -> Vec<String> {
+    let all = set.drills().iter().flat_map(|(_, outcome)| findings(outcome));
+    let new = all.filter(|finding| finding.verdict == Verdict::Duplicate);
+    let names: Vec<_> = new.flat_map(|finding| finding.names).collect();
+    assert!(names.iter().all(|name| parse_name(name).is_ok()), "{names:?}");
+    assert_eq!(set.has_failure(), !names.is_empty());
+    names
+}
+
+#[test]
+fn an_accepted_duplicate_passes_and_stays_visible_in_every_format() {
+    let set = accepting(&[RETRY], [receipts(vec![retried(3)])]);
+    assert_eq!((set.verdict(), set.has_failure()), (Verdict::Accepted, false));
+    let json = report::set::json(&set);
+    assert_eq!(json["verdict"], "duplicate");
+    assert_eq!(json["verdict_without_accepted"], "safe");
+    assert_eq!(json["accepted"], json!([RETRY]));
+    assert_eq!(json["findings"][0]["accepted"], true);
+    for (report, reason) in [
+        (report::set::text(&set, false), "A <rare> copy"),
+        (report::set::html(&set), "A &lt;rare&gt; copy"),
+        (report::markdown(&set), "A \\<rare\\> copy"),
+    ] {
+        assert!(report.contains(&format!("Accepted as {RETRY}: {reason}")), "{report}");
+        assert!(
+            report.contains("can be emailed twice") && !report.contains(['✓', '✗']),
+            "{report}"
+        );
+    }
+    assert!(report::set::badge(&set).contains(">no new duplicate, 1 accepted<"));
+    let cases = report::test_cases(&set.drills()[0].1);
+    let (element, summary, _) = cases[0].1.clone().unwrap();
+    assert_eq!((element, summary.as_str()), ("skipped", "emailed twice (accepted)"));
+}
+
+#[test]
+fn a_finding_says_how_to_accept_it_and_an_email_names_both_choices() {
+    let set = accepting(&[], [receipts(vec![retried(3)])]);
+    let text = report::set::text(&set, false);
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(text.contains(&format!("To accept it: --accept {RETRY} ")), "{text}");
+    assert!(
+        text.contains("hand it to a person, or accept a rare second copy"),
+        "{text}"
+    );
+    assert_eq!(report::set::json(&set)["accepted"], json!([]));
+}
+
+#[test]
+fn a_second_cause_at_the_same_email_fails() {
+    let again = run(4).sends_receipt().starts(TryReason::AfterSuccess).sends_receipt();
+    let rerun = run(5).sends_receipt().loses_response();
+    let rerun = rerun.starts(TryReason::AfterError).sends_receipt();
+    let drill = || {
+        receipts(vec![
+            retried(3),
+            ("redelivered-later", again.clone()),
+            ("1:error-answer", rerun.clone()),
+        ])
+    };
+    let causes = ["email-receipt:job-retry", "email-receipt:repeated-event"];
+    assert_eq!(new_names(&accepting(&[RETRY], [drill()])), causes);
+    assert_eq!(new_names(&accepting(&[RETRY, causes[0]], [drill()])), [causes[1]]);
+}
+
+#[test]
+fn a_third_copy_with_another_cause_fails_and_is_the_example() {
+    let (name, run) = retried(3);
+    let run = run.loses_response().starts(TryReason::AfterError).sends_receipt();
+    let set = accepting(&[RETRY], [receipts(vec![(name, run)])]);
+    assert_eq!(new_names(&set), ["email-receipt:job-retry"]);
+    assert!(report::set::text(&set, false).contains("A second run repeats"));
+    assert!(set.drills()[0].1.unmatched.is_empty());
+}
+
+#[test]
+fn another_call_in_the_same_finding_fails() {
+    let job = |run: Run| run.sends_receipt().mails("ops@example.com", "New order {run}");
+    let twice = job(job(run(3)).starts(TryReason::AfterSuccess));
+    let drill = outcome(baseline(job), vec![("redelivered-later", twice)]);
+    let set = accepting(&["email-receipt:repeated-event"], [drill]);
+    assert_eq!(new_names(&set), ["email-new-order:repeated-event"]);
+}
+
+#[test]
+fn a_call_that_is_added_with_the_same_subject_has_a_name_of_its_own() {
+    let job = |run: Run| run.sends_receipt().mails("books@example.com", "Receipt {run}");
+    let twice = job(run(3)).loses_response().mails("books@example.com", "Receipt {run}");
+    let set = accepting(&[RETRY], [outcome(baseline(job), vec![("2:no-answer", twice)])]);
+    assert_eq!(new_names(&set), ["email-receipt-to-books-example-com:retry"]);
+}
+
+#[test]
+fn a_name_has_no_number_of_a_call_and_nothing_that_changes_between_drills() {
+    const SUBJECT: &str = "Ihre Bestätigung #{run} vom 2026-12-30 $(x)";
+    let job = |run: Run| run.sends_receipt().mails("b@example.com", SUBJECT);
+    let twice = job(run(3)).loses_response().mails("b@example.com", SUBJECT);
+    let set = accepting(&[], [outcome(baseline(job), vec![("2:no-answer", twice)])]);
+    assert_eq!(new_names(&set), ["email-ihre-bestätigung-vom-x:retry"]);
+    assert_eq!(workflow_prefix("flows/order.json", "Order"), "order/");
+    assert_eq!(workflow_prefix("all.json", "Send receipts"), "all/send-receipts/");
+}
+
+#[test]
+fn an_accepted_duplicate_hides_no_doubt_and_no_loss() {
+    let mut stopped = receipts(vec![retried(3)]);
+    stopped.add_doubt(Doubt::Stopped);
+    let set = accepting(&[RETRY], [stopped]);
+    assert_eq!(set.verdict(), Verdict::Inconclusive);
+    let json = report::set::json(&set);
+    assert_eq!(json["verdict"], "duplicate");
+    assert_eq!(json["verdict_without_accepted"], "inconclusive");
+
+    let job = |run: Run| run.sends_receipt().mails("ops@example.com", "New order {run}");
+    let mut loses = outcome(baseline(job), vec![retried(3)]);
+    loses.fails_on_lost = true;
+    let set = accepting(&[RETRY], [loses]);
+    assert_eq!((set.verdict(), set.has_failure()), (Verdict::Lost, true));
+    let verdicts: Vec<_> = findings(&set.drills()[0].1).iter().map(|one| one.verdict).collect();
+    assert_eq!(verdicts, [Verdict::Lost, Verdict::Accepted]);
+}
+
+#[test]
+fn a_rerun_that_shows_only_the_accepted_duplicate_does_not_replace_another() {
+    let notice = |run: Run| run.mails("ops@example.com", "New order {run}");
+    let both = notice(notice(retried(3).1)).beside_others();
+    let runs = vec![("1:no-answer", both), ("1:no-answer", notice(retried(4).1))];
+    let job = |run: Run| run.sends_receipt().mails("ops@example.com", "New order {run}");
+    let names = new_names(&accepting(&[RETRY], [outcome(baseline(job), runs)]));
+    assert!(names.contains(&"email-new-order:race".to_owned()), "{names:?}");
+}
+
+#[test]
+fn second_faults_follow_a_duplicate_that_may_be_accepted() {
+    let alerts = retried(3).1.mails("ops@example.com", "The mailer was down");
+    let drill = receipts(vec![("1:no-answer", alerts)]);
+    let target = crate::drill::target::CommandTarget::new(vec!["job".to_owned()], [].into(), None);
+    let mut options = options_for(std::sync::Arc::new(target));
+    let planned = |options| crate::drill::plan::second_faults(options, &drill.baseline, &drill.results).len();
+    let without = options.clone();
+    options.may_accept = true;
+    assert!(planned(&options) > planned(&without));
+}
+
+#[test]
+fn a_name_that_no_drill_of_the_command_found_is_reported_and_does_not_fail() {
+    let drills = [receipts(vec![]), receipts(vec![retried(3)])];
+    let set = accepting(&[RETRY, "stripe-charge:no-key"], drills);
+    assert!(!set.has_failure());
+    let json = report::set::json(&set);
+    assert_eq!(json["accepted_not_found"], json!(["stripe-charge:no-key"]));
+    assert_eq!(json["workflows"][1]["accepted_not_found"], Value::Array(Vec::new()));
+    let text = report::set::text(&set, false);
+    assert!(text.contains("Accepted, but not found: stripe-charge:no-key"), "{text}");
+    assert!(text.contains("1 with only accepted duplicates and 1 safe"), "{text}");
+}
+
+#[test]
+fn a_written_file_keeps_its_lines_and_accepts_what_was_found() {
+    let set = accepting(&[], [receipts(vec![retried(3)])]);
+    let found = findings(&set.drills()[0].1);
+    let old = "# Ours\r\nstripe-charge:no-key\t# A test shop";
+    let (text, added) = file::extended(old, &found);
+    assert!(added == 1 && text.starts_with(old) && text.ends_with(".\r\n"), "{text}");
+    let reasons = file::parse(&text).unwrap();
+    assert_eq!(reasons["stripe-charge:no-key"], "A test shop");
+    assert!(reasons[RETRY].starts_with("Not reviewed yet"));
+    assert_eq!(file::extended(&text, &found), (text, 0));
+}
+
+#[test]
+fn a_bad_line_is_named_with_what_is_allowed() {
+    let error = |text| file::parse(text).unwrap_err();
+    assert!(error("\nemail-receipt:retry #").starts_with("line 2: email-receipt:retry has no reason"));
+    for text in [
+        "2:no-answer Why",
+        "email-receipt Why",
+        "*:retry Why",
+        ":retry Why",
+        "{\"a\": 1}",
+    ] {
+        let error = error(text);
+        assert!(
+            error.starts_with("line 1: ") && error.contains("retry, job-retry"),
+            "{error}"
+        );
+    }
+}
