@@ -62,8 +62,9 @@ pub(crate) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: 
     // The same holds for any sweeper, which without a failure only sends what a second delivery has added.
     let is_outbox =
         (outcome.target.is_hosted() || run.failed.is_empty()) && run.reason_of(first.request.id) == TryReason::Sweep;
-    let is_next_sweep = is_outbox && run.try_number(first.request.id) != run.try_number(repeat.request.id);
-    let is_same_try = !is_next_sweep
+    // A try that began during a held call lies between that call and its own retry.
+    let may_span_tries = scenario.redelivery == Redelivery::WhileHeld && !is_outbox;
+    let is_same_try = (may_span_tries || run.try_number(first.request.id) == run.try_number(repeat.request.id))
         && reason == run.reason_of(first.request.id)
         && scenario.redelivery != Redelivery::Concurrent
         && !is_killed;

@@ -14,6 +14,7 @@ impl DrillOutcome {
             return;
         };
         let (name, baseline) = (ScenarioName::days_pass(), &self.baseline.run);
+        // Payments that the provider later also makes for the baseline are no duplicates.
         let allowed = self.payments(&baseline.requests, baseline).len() + self.payments(later, baseline).len();
         let mut results = self.results.iter().filter(|result| result.run.other_id.is_none());
         let worst = results.find_map(|result| self.collected_again(name, result, allowed));

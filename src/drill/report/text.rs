@@ -39,7 +39,7 @@ pub(crate) fn text(outcome: &DrillOutcome, color: bool) -> String {
             let _ = writeln!(out, "  {}", wrapped(&line, 2));
         }
         if let Some(flags) = accept_flags(&finding) {
-            let _ = writeln!(out, "  To accept it: {}", command(&flags, 16));
+            let _ = writeln!(out, "  To accept it: {}", flags.replace(" --", " \\\n    --"));
         }
         if let Some(flag) = &advice.assume {
             let _ = writeln!(out, "  If it is harmless: {}", command(flag, 21));

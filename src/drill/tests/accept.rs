@@ -12,6 +12,7 @@ use crate::drill::outcome::DrillOutcome;
 use crate::drill::report;
 use crate::drill::set::{DrillSet, Subject};
 use crate::drill::verdict::{Doubt, Verdict};
+use crate::ledger::Outcome;
 
 const RETRY: &str = "email-receipt:retry";
 
@@ -100,6 +101,15 @@ fn a_second_cause_at_the_same_email_fails() {
     let causes = ["email-receipt:job-retry", "email-receipt:repeated-event"];
     assert_eq!(new_names(&accepting(&[RETRY], [drill()])), causes);
     assert_eq!(new_names(&accepting(&[RETRY, causes[0]], [drill()])), [causes[1]]);
+}
+
+#[test]
+fn copies_of_two_reruns_are_no_retry_of_the_call() {
+    let failed = run(3).sends_receipt().without_effect(Outcome::Failed).loses_response();
+    let second = failed.starts(TryReason::AfterError).sends_receipt().loses_response();
+    let third = second.starts(TryReason::AfterError).sends_receipt();
+    let set = accepting(&[], [receipts(vec![("1:never-arrived", third)])]);
+    assert_eq!(new_names(&set), ["email-receipt:job-retry"]);
 }
 
 #[test]
