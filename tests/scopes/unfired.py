@@ -57,7 +57,7 @@ class Run:
 def of_tool(made, tool):
     """Returns each check's name, whether it holds, and the run that it is about."""
     green = {"pytest": "test_green.py", "vitest": "green.test.mjs", "node:test": "green.node.mjs"}[tool]
-    more = {"pytest": ["test_fixtures.py", "test_causes.py"], "vitest": [], "node:test": []}[tool]
+    more = {"pytest": ["test_fixtures.py", "test_causes.py", "test_in_process.py"], "vitest": [], "node:test": []}[tool]
     run = Run(made, tool, [green, *more])
     only = {"pytest": ["-k", "default or not_strict"], "vitest": ["-t", "default|not_strict"]}
     only["node:test"] = ["--test-name-pattern=default|not_strict"]
@@ -86,6 +86,7 @@ def of_tool(made, tool):
         by_file = Run(made, tool, ["-o", "ackdrop_strict=true", "-k", "default", green])
         shared = run.passed("shared_rule_waits") and run.passed("shared_rule_fires")
         others = "a_block_warns_at_the_line_of_the_rule", "a_block_keeps_its_own_failure", "a_wrong_variable_is_an_error"
+        others += "the_sdk_works_in_the_process", "it_ends_with_the_test", "a_failed_certificate_gets_the_right_hint"
         checks += [
             ("ackdrop_strict fails the test", by_file.failed("default", NO_LOGIN), by_file),
             ("a module's rule may fire in a later test", shared, run),
@@ -100,6 +101,7 @@ def of_tool(made, tool):
     if tool == "node:test":
         told = Run(made, tool, ["causes.mjs"])
         checks += [
+            ("a failed certificate gets the right hint", told.passed("a failed certificate"), told),
             ("the test's later hooks run before it fails", "the cleanup of strict ran" in run.output, run),
             (f"{len(causes)} causes are told apart", all(told.passed(f"cause: {cause}") for cause in causes), told),
         ]

@@ -42,12 +42,14 @@ _direct_targets: set[tuple[str, object]] = set()
 _placeholder_by_host: dict[str, str] = {}
 _host_by_placeholder: dict[str, str] = {}
 _placeholder_numbers = iter(range(3, 1 << 24))
+# Makes every patch. The pytest fixture runs this file with its own function, which undoes the patches after the test.
+_set_attribute: Callable[[Any, str, Any], None] = globals().get("_set_attribute", setattr)
 
 
 def _install() -> None:
     if hasattr(sys, "_ackdrop_hook"):
         return
-    vars(sys)["_ackdrop_hook"] = _FOLDER
+    _set_attribute(sys, "_ackdrop_hook", _FOLDER)
     patches: dict[str, Callable[[Any], None]] = {"ssl": _patch_ssl}
     if _proxy:
         patches.update(os=_patch_os, socket=_patch_socket, subprocess=_patch_subprocess, uvloop=_patch_uvloop)
@@ -56,7 +58,8 @@ def _install() -> None:
     sys.meta_path.insert(0, _PatchingFinder(patches))
     for name in patches.keys() & sys.modules.keys():
         _apply(patches[name], sys.modules[name])
-    _run_shadowed_sitecustomize()
+    if _set_attribute is setattr:
+        _run_shadowed_sitecustomize()
 
 
 def _run_shadowed_sitecustomize() -> None:
@@ -130,7 +133,7 @@ def _wrap(owner: Any, *names: str) -> Callable[[Callable[..., Any]], None]:
         replacement.__name__, replacement.__qualname__, replacement.__doc__ = name, name, original.__doc__
         replacement.__module__ = owner.__module__ if isinstance(owner, type) else owner.__name__
         vars(replacement)["__wrapped__"] = original
-        setattr(owner, name, replacement)
+        _set_attribute(owner, name, replacement)
 
     def decorate(wrapper: Callable[..., Any]) -> None:
         for name in names:
@@ -251,7 +254,7 @@ def _patch_httpcore(httpcore: Any) -> None:
 def _patch_httplib2(httplib2: Any) -> None:
     # Without PySocks, it fails every http:// request for which a proxy is set.
     if httplib2.socks is None:
-        httplib2.ProxyInfo.__bool__ = lambda _self: False
+        _set_attribute(httplib2.ProxyInfo, "__bool__", lambda _self: False)
 
 
 def _patch_aiohttp(aiohttp: Any) -> None:

@@ -3,6 +3,8 @@ export interface Ackdrop {
   url: string
   /** The variables that lead a program here, as `ackdrop env` prints them. */
   env: Record<string, string>
+  /** For Stripe's SDK in the test's own process: `new Stripe(ackdrop.env.STRIPE_API_KEY, ackdrop.stripeConfig)`. */
+  stripeConfig: { protocol: 'http' | 'https'; host: string; port: number }
   lose(provider: string, rule?: object): Promise<void>
   fault(rule: object): Promise<void>
   count(name: string): Promise<number>

@@ -1,4 +1,4 @@
-// Loses the answers that your program waits for, and counts what really happened.
+// Loses the responses that your program waits for, and counts what really happened.
 import { execFile, spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
@@ -6,7 +6,7 @@ import { connect } from 'node:net'
 import { hostname } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { binary } from './binary.js'
-import { explain, findUnfired, parseStrict } from './unfired.js'
+import { explain, failedHandshakes, findUnfired, parseStrict } from './unfired.js'
 
 const HOST = '127.0.0.1'
 // Both as they are before a test changes them. ACKDROP_STRICT is a setting of the fixture, not of the server.
@@ -74,6 +74,10 @@ class Ackdrop {
     this.url = env.ACKDROP_URL
     this.#scope = env.ACKDROP_SCOPE
     this.#root = this.url.slice(0, this.url.lastIndexOf('/~'))
+    const { protocol, hostname, port } = new URL(this.url)
+    const secure = protocol === 'https:'
+    // The key names the scope, because Stripe's SDK takes no path.
+    this.stripeConfig = { protocol: secure ? 'https' : 'http', host: hostname, port: Number(port) || (secure ? 443 : 80) }
   }
 
   /** Returns the rules that never fired, each only once. */
@@ -81,7 +85,7 @@ class Ackdrop {
     return [...ackdrop.#unfired.splice(0), ...(await ackdrop.#check())]
   }
 
-  /** Loses the next answer of this provider after the work is done. More of the rule can be given, as in `{ how: 'reset' }`. */
+  /** Loses the next response of this provider after the work is done. More of the rule can be given, as in `{ how: 'reset' }`. */
   async lose(provider, rule) {
     await this.#add({ mode: 'drop-after-commit', provider, on: 1, ...rule }, written('lose', provider, rule))
   }
@@ -119,11 +123,12 @@ class Ackdrop {
     const frames = new Error().stack.split('\n').slice(3).join('\n')
     const rules = [given].flat()
     const sent = rules.map((rule) => (rule?.optional === undefined ? rule : { ...rule, optional: undefined }))
+    const handshakes = await failedHandshakes((path) => this.#get(path), this.#scope)
     const added = await this.#call('/_faults', Array.isArray(given) ? sent : sent[0])
     const lastAttempt = (await this.#get('/_events?order=newest&limit=1&body_bytes=0')).events[0]?.id ?? 0
     for (const [index, { id, mode }] of (added.faults ?? [added]).entries()) {
       if (rules[index].optional || mode === 'pass') continue
-      this.#rules.push({ id, call: rules.length > 1 ? written('fault', rules[index]) : call, frames, lastAttempt })
+      this.#rules.push({ id, call: rules.length > 1 ? written('fault', rules[index]) : call, frames, lastAttempt, handshakes })
     }
   }
 

@@ -6,6 +6,7 @@
  * @property {string} call The call as the test wrote it, such as `lose("smtp")`.
  * @property {string} frames The stack of that call.
  * @property {number} lastAttempt The id of the newest attempt in any scope when the rule was added.
+ * @property {Record<string, number>} handshakes How often a TLS handshake had failed by then, for each address.
  *
  * @typedef {object} UnfiredRule A rule that never fired.
  * @property {AddedRule} rule
@@ -43,6 +44,9 @@ const WORKER_SCOPE = /^w\d+(-\d+)?$/
 const LONGEST_LINE = 120
 const LOGIN = 'log in with SMTP_USER and SMTP_PASSWORD, or use SMTP_URL, from ackdrop.env'
 const REMOVED = 'It was removed through the admin API or a command, and the journal does not show that it fired.'
+const IN_PROCESS = "In the test's own process, give a client ackdrop.url, and Stripe's SDK ackdrop.stripeConfig."
+const TRUST = `Its client does not trust ackdrop's CA: Node reads NODE_EXTRA_CA_CERTS only when it starts. ${IN_PROCESS}`
+const NO_CALL = `No call arrived. Give the program ackdrop.env, and wait for it before the test ends. ${IN_PROCESS}`
 /** @type {Record<string, string>} */
 const NOT_COMMITTED = {
   refused: 'was rejected',
@@ -72,12 +76,24 @@ export async function findUnfired(get, scope, added) {
   const elsewhere = pages.flatMap((page) => page.events).filter((call) => !WORKER_SCOPE.test(call.scope))
   // The journal still knows of a rule that fired and was then removed.
   const fired = new Set(own.flatMap((call) => call.faults.map((fault) => fault.rule)))
+  const handshakes = await failedHandshakes(get, scope)
   return rules
     .filter((rule) => !fired.has(rule.id))
     .map((rule) => {
       const state = listed.get(rule.id)
-      return { rule, reasons: state ? reasonsFor(rule, state, own, elsewhere, unmatched) : [REMOVED], isCertain: Boolean(state) }
+      const reasons = state ? reasonsFor(rule, state, own, elsewhere, unmatched, handshakes) : [REMOVED]
+      return { rule, reasons, isCertain: Boolean(state) }
     })
+}
+
+/**
+ * Returns how often a TLS handshake has failed, for each address. The server cannot tell in which scope.
+ * @param {Get} get
+ * @param {string} scope
+ * @returns {Promise<Record<string, number>>}
+ */
+export async function failedHandshakes(get, scope) {
+  return (await get(`/_stats?scope=${scope}`)).failed_handshakes ?? {}
 }
 
 /**
@@ -121,8 +137,9 @@ async function journal(get, scope) {
  * @param {Call[]} own
  * @param {Call[]} elsewhere
  * @param {string[]} unmatched
+ * @param {Record<string, number>} handshakes
  */
-function reasonsFor(rule, state, own, elsewhere, unmatched) {
+function reasonsFor(rule, state, own, elsewhere, unmatched, handshakes) {
   const provider = state.provider ?? '*'
   const pattern = new RegExp(`^${provider.replace(/[^\w*]/g, '\\$&').replaceAll('*', '.*')}$`)
   const later = own.filter((call) => call.id > rule.lastAttempt)
@@ -139,8 +156,11 @@ function reasonsFor(rule, state, own, elsewhere, unmatched) {
   if (unmatched.length > 0 && calls.length === 0) {
     reasons.push(`No provider serves the path of ${printable(unmatched[unmatched.length - 1])}.`)
   }
-  if (reasons.length > 0) return reasons
-  return ['No call arrived. Give the program ackdrop.env or ackdrop.url, and wait for it before the test ends.']
+  const untrusted = Object.keys(handshakes).find((address) => handshakes[address] > (rule.handshakes[address] ?? 0))
+  if (untrusted && calls.length === 0) {
+    reasons.push(`A TLS handshake for ${printable(untrusted)} failed, so that call never arrived. ${TRUST}`)
+  }
+  return reasons.length > 0 ? reasons : [NO_CALL]
 }
 
 /**

@@ -1,8 +1,12 @@
 // Each cause in causes.json gets its reasons, and no others. test_causes.py does the same in Python.
 import { useAckdrop } from 'ackdrop'
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
+import { request } from 'node:http'
 import { test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
+import { connect } from 'node:tls'
 
 const CAUSES = JSON.parse(readFileSync(new URL('causes.json', import.meta.url), 'utf8'))
 
@@ -23,3 +27,15 @@ for (const [cause, { steps, reasons }] of Object.entries(CAUSES)) {
     reasons.forEach((reason, index) => assert.match(given[index], new RegExp(reason)))
   })
 }
+
+test('a failed certificate', async () => {
+  let end
+  const ackdrop = await useAckdrop({ after: (hook) => (end = hook), passed: true }, { strict: true })
+  await ackdrop.lose('stripe')
+  const tunnel = request(ackdrop.url, { method: 'CONNECT', path: 'api.stripe.com:443' }).end()
+  const [, socket] = await once(tunnel, 'connect')
+  await once(connect({ socket, servername: 'api.stripe.com' }), 'error')
+  const stats = async () => (await fetch(`${ackdrop.url}/_stats`)).json()
+  while (!(await stats()).failed_handshakes?.['api.stripe.com:443']) await setTimeout(20)
+  await assert.rejects(end(), /handshake for api.stripe.com:443 failed.*ackdrop.stripeConfig/)
+})

@@ -1,4 +1,4 @@
-"""Loses the answers that your program waits for, and counts what really happened.
+"""Loses the responses that your program waits for, and counts what really happened.
 
 pytest has the fixture `ackdrop` as soon as this package is installed. Elsewhere, write `with Ackdrop() as ackdrop:`.
 """
@@ -11,8 +11,9 @@ import sys
 import urllib.error
 import urllib.request
 
+from .in_process import connect_process
 from .keeper import BINARY, join
-from .unfired import AddedRule, UnfiredFaultWarning, UnfiredRule, find_unfired, report, strict_by_environment
+from .unfired import AddedRule, UnfiredFaultWarning, UnfiredRule, failed_handshakes, find_unfired, report, strict_by_environment
 
 __all__ = ["Ackdrop", "UnfiredFaultWarning"]
 
@@ -38,8 +39,12 @@ class Ackdrop:
         self._rules = []
         self._unfired = []
 
+    def use(self, monkeypatch):
+        """Leads the test's own process here until the test ends, as `env` does for a child process. Takes pytest's `monkeypatch`."""
+        connect_process(self.env, monkeypatch)
+
     def lose(self, provider, **rule):
-        """Loses the next answer of this provider after the work is done. More of the rule can be given, as in `how="reset"`."""
+        """Loses the next response of this provider after the work is done. More of the rule can be given, as in `how="reset"`."""
         self._add({"mode": "drop-after-commit", "provider": provider, "on": 1, **rule}, _written("lose", provider, **rule))
 
     def fault(self, **rule):
@@ -83,10 +88,12 @@ class Ackdrop:
     def _add(self, rule, call):
         is_optional = rule.pop("optional", False) or rule.get("mode") == "pass"
         newest = self._get("/_events?order=newest&limit=1&body_bytes=0")["events"]
+        handshakes = failed_handshakes(self._get, self._scope)
         added = self._call("/_faults", rule)
         if not is_optional:
             caller = sys._getframe(2)
-            self._rules.append(AddedRule(added["id"], call, caller.f_code.co_filename, caller.f_lineno, newest[0]["id"] if newest else 0))
+            last_attempt = newest[0]["id"] if newest else 0
+            self._rules.append(AddedRule(added["id"], call, caller.f_code.co_filename, caller.f_lineno, last_attempt, handshakes))
 
     def _reset(self, reason):
         """Checks the rules first, since a reset removes them and the evidence."""

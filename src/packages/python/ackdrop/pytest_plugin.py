@@ -30,6 +30,6 @@ def ackdrop_worker(pytestconfig):
 
 @pytest.fixture
 def ackdrop(ackdrop_worker):
-    """Loses answers, and counts what really happened, from zero in each test."""
+    """Loses responses, and counts what really happened, from zero in each test."""
     ackdrop_worker._reset("The fixture `ackdrop` removed it when it reset the scope for this test. Add the rule in the test.")
     return ackdrop_worker

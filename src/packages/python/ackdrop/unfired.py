@@ -18,6 +18,9 @@ WORKER_SCOPE = re.compile(r"w\d+(-\d+)?")
 LONGEST_LINE = 120
 LOGIN = "log in with SMTP_USER and SMTP_PASSWORD, or use SMTP_URL, from ackdrop.env"
 REMOVED = "It was removed through the admin API or a command, and the journal does not show that it fired."
+IN_PROCESS = "If the client runs in the test's own process, call ackdrop.use(monkeypatch) first."
+TRUST = f"Its client does not trust ackdrop's CA, and the variables of ackdrop.env are not enough for every SDK. {IN_PROCESS}"
+NO_CALL = f"No call arrived. Give the program ackdrop.env or ackdrop.url, and wait for it before the test ends. {IN_PROCESS}"
 NOT_COMMITTED = {
     "refused": "was rejected",
     "read": "only read",
@@ -42,6 +45,8 @@ class AddedRule:
     line: int
     # The id of the newest attempt in any scope when the rule was added.
     last_attempt: int
+    # How often a TLS handshake had failed by then, for each address.
+    handshakes: dict[str, int]
 
 
 @dataclass(frozen=True)
@@ -74,13 +79,19 @@ def find_unfired(get: Get, scope: str, rules: list[AddedRule]) -> list[UnfiredRu
     elsewhere = [call for call in others.values() if not WORKER_SCOPE.fullmatch(call["scope"])]
     # The journal still knows of a rule that fired and was then removed.
     fired = {fault["rule"] for call in own for fault in call["faults"]}
+    handshakes = failed_handshakes(get, scope)
     return [
-        UnfiredRule(rule, _reasons(rule, listed[rule.id], own, elsewhere, faults))
+        UnfiredRule(rule, _reasons(rule, listed[rule.id], own, elsewhere, faults, handshakes))
         if rule.id in listed
         else UnfiredRule(rule, [REMOVED], is_certain=False)
         for rule in rules
         if rule.id not in fired
     ]
+
+
+def failed_handshakes(get: Get, scope: str) -> dict[str, int]:
+    """Returns how often a TLS handshake has failed, for each address. The server cannot tell in which scope."""
+    return dict(get(f"/_stats?scope={scope}").get("failed_handshakes", {}))
 
 
 def report(unfired: list[UnfiredRule], strict: bool) -> None:
@@ -111,7 +122,9 @@ def _journal(get: Get, scope: str) -> list[Json]:
             return calls
 
 
-def _reasons(rule: AddedRule, state: Json, own: list[Json], elsewhere: list[Json], faults: Json) -> list[str]:
+def _reasons(
+    rule: AddedRule, state: Json, own: list[Json], elsewhere: list[Json], faults: Json, handshakes: dict[str, int]
+) -> list[str]:
     provider = state.get("provider", "*")
 
     def is_to_provider(call: Json) -> bool:
@@ -128,7 +141,10 @@ def _reasons(rule: AddedRule, state: Json, own: list[Json], elsewhere: list[Json
         reasons.append(f"No call to {provider} arrived in this test's scope. The last call there was {_shown(later[0])}.")
     if faults["unmatched_last"] and not calls:
         reasons.append(f"No provider serves the path of {_printable(faults['unmatched_last'][-1])}.")
-    return reasons or ["No call arrived. Give the program ackdrop.env or ackdrop.url, and wait for it before the test ends."]
+    untrusted = [address for address, count in handshakes.items() if count > rule.handshakes.get(address, 0)]
+    if untrusted and not calls:
+        reasons.append(f"A TLS handshake for {_printable(untrusted[0])} failed, so that call never arrived. {TRUST}")
+    return reasons or [NO_CALL]
 
 
 def _of_state(state: Json) -> list[str]:
