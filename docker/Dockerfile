@@ -17,7 +17,7 @@ FROM scratch
 ARG VERSION=unknown
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="ackdrop" \
-      org.opencontainers.image.description="Provider test doubles that commit, count every side effect, and lose the answer exactly where told" \
+      org.opencontainers.image.description="Provider test doubles that commit, count every side effect, and lose the response exactly where told" \
       org.opencontainers.image.licenses="MIT" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"

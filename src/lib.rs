@@ -1,4 +1,4 @@
-//! ackdrop: provider test doubles that commit, count every side effect, and lose the answer exactly where a test says so.
+//! ackdrop: provider test doubles that commit, count every side effect, and lose the response exactly where a test says so.
 //!
 //! `docs/architecture.md` explains the names in this code, the steps of an attempt, and the invariants. Read it first.
 //!

@@ -11,6 +11,7 @@ const NODE = {
   types: ['node'],
   typeRoots: [fileURLToPath(new URL('node_modules/@types', import.meta.url))],
 }
+const MISSING_MODULE = 2307
 
 function check(files, environment) {
   if (files.length === 0) return []
@@ -21,7 +22,10 @@ function check(files, environment) {
   host.readFile = (name) => ts.sys.readFile(paths.get(name) ?? name)
   const program = ts.createProgram([...paths.keys()], options, host)
   const sources = [...paths.keys()].map((name) => program.getSourceFile(name)).filter(Boolean)
-  return [...errors, ...sources.flatMap((source) => ts.getPreEmitDiagnostics(program, source))]
+  const problems = sources.flatMap((source) => ts.getPreEmitDiagnostics(program, source))
+  // The packages that the examples use are not installed here.
+  const isExpected = ({ code, file }) => code === MISSING_MODULE && paths.get(file.fileName).startsWith('examples/')
+  return [...errors, ...problems.filter((problem) => !isExpected(problem))]
 }
 
 const files = process.argv.slice(2)

@@ -9,7 +9,7 @@ LINTERS=(ruff-check ruff-format mypy eslint tsc shellcheck)
 files_for() {
     case $1 in
     ruff-*) sed -n 's/^python //p' ;;
-    mypy) sed -n '\,^python tests/,d; s/^python //p' ;;
+    mypy) sed -n '\,^python tests/,d; \,/test_[^/]*$,d; s/^python //p' ;;
     eslint) sed -n 's/^javascript //p' ;;
     tsc) sed -n '\,^javascript tests/,d; s/^javascript //p' ;;
     shellcheck) sed -n 's/^shell //p' ;;

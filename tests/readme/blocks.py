@@ -7,6 +7,8 @@ alone for any lines. In a block without one, every command must succeed. A comme
   <!-- background until WORDS -->  the same, and the page goes on when it has printed a line with these words
   <!-- with NAME: … -->    the rest of the comment applies with --variant NAME; otherwise the block is not run
   <!-- end -->             ends what runs in the background, before the block
+  <!-- file: NAME -->      the block is saved as this file
+  <!-- patch: NAME -->     the block is a diff whose parts, with `@@` between them, are applied to this file
   <!-- not run: why -->    it is not run, and the test says so
 
 Steps of a block ```yaml that are `run: …` are run as GitHub's runner would, each by `bash -e`, after its service has been started.
@@ -14,6 +16,7 @@ Steps of a block ```yaml that are `run: …` are run as GitHub's runner would, e
 
 import argparse
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -105,6 +108,18 @@ def job(text):
     return None
 
 
+def patch(file, diff):
+    """Edits a file as a reader would, and returns the problem if there is one."""
+    text = file.read_text()
+    for part in diff.split("\n@@\n"):
+        old, new = ("".join(line[1:] + "\n" for line in part.splitlines() if line[:1] != other) for other in "+-")
+        if text.count(old) != 1:
+            return f"{file} does not have these lines once:\n{old}"
+        text = text.replace(old, new)
+    file.write_text(text)
+    return None
+
+
 def run(path, variant, background):
     """Runs one page, and adds what it starts to `background`."""
     with open(path, encoding="utf-8") as page:
@@ -120,6 +135,10 @@ def run(path, variant, background):
             continue
         if directive == "end":
             stop(background)
+        if directive.startswith("file: "):
+            pathlib.Path(directive.removeprefix("file: ")).write_text(text + "\n")
+        if directive.startswith("patch: "):
+            case(name, patch(pathlib.Path(directive.removeprefix("patch: ")), text))
         if language == "yaml" and "run:" in text:
             stop(background)
             case(name, job(text))

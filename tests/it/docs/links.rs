@@ -65,7 +65,17 @@ fn pages(path: &Path) -> Vec<PathBuf> {
 #[test]
 fn every_link_has_a_target() {
     let mut broken = Vec::new();
-    let roots = ["README.md", ".github", "docker", "docs", "mocks", "src", "tests"];
+    let roots = [
+        "README.md",
+        "CHANGELOG.md",
+        ".github",
+        "docker",
+        "docs",
+        "examples",
+        "mocks",
+        "src",
+        "tests",
+    ];
     for page in roots.iter().flat_map(|root| pages(Path::new(root))) {
         for (target, anchor) in Page::read(&page).links {
             let has_anchor = || anchor.is_empty() || !is_page(&target) || Page::read(&target).anchors.contains(&anchor);
@@ -90,7 +100,10 @@ fn the_readme_links_common_tasks() {
     let links = Page::read(Path::new("README.md")).links;
     for (page, anchor) in [
         ("docs/faults.md", "lose-one-smtp-reply"),
-        ("docs/ci.md", ""),
+        ("docs/testing.md", "ci"),
+        ("docs/tutorial.md", ""),
+        ("docs/verdicts.md", "accept-a-known-duplicate"),
+        ("CHANGELOG.md", ""),
         ("docs/testing.md", "scopes"),
         ("docs/configuration.md", ""),
         ("docs/troubleshooting.md", "certificate-errors-in-n8n"),
@@ -118,4 +131,15 @@ fn the_page_on_repairs_is_short_and_has_a_sample_run() {
     let words = manual.split_whitespace().count();
     assert!(words <= 1200, "{words}");
     assert!(manual.contains("\n$ ackdrop fix ") && manual.contains("\n✓ Repaired"));
+}
+
+#[test]
+fn the_readme_shows_the_fixture_before_n8n_and_its_commands_name_files_that_exist() {
+    let readme = include_str!("../../../README.md");
+    let (before_n8n, _) = readme.split_once("\n## Point n8n").unwrap();
+    assert!(before_n8n.contains("ackdrop.use(monkeypatch)"));
+    let commands = readme.lines().filter(|line| line.starts_with("ackdrop "));
+    let words = commands.flat_map(|line| line.split([' ', '\'']));
+    let inputs: Vec<_> = words.filter(|word| word.starts_with("examples/")).collect();
+    assert!(inputs.len() >= 3 && inputs.iter().all(|input| Path::new(input).exists()));
 }
