@@ -141,9 +141,10 @@ fn turn_away(shared: &SuiteContext, target: &HostAndPort, scope: Option<Scope>) 
     shared
         .unmatched_requests
         .refuse_host(scope.unwrap_or_default().as_str(), &name);
-    tracing::info!("refused {name}: no such host is played or allowed");
+    tracing::info!("refused {name}: the host is neither mocked nor allowed");
     let text = format!(
-        "`{name}` is no host that this suite plays, and nothing was sent there; to let its clients through, start ackdrop with --allow-host {}",
+        "ackdrop has no mock for `{name}`, and sent nothing there; start ackdrop with --stand-in to mock every unknown \
+         host, or with --allow-host {} to let these requests reach the real service",
         target.host
     );
     refused(StatusCode::FORBIDDEN, text)
