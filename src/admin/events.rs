@@ -1,6 +1,8 @@
 //! `GET /_events` and `GET /_events/stream`: journal entries in the order of their last change, or newest first. The stream also reports
 //! holds. `GET /_events/{id}`: one entry.
 
+mod text_search;
+
 use std::convert::Infallible;
 use std::sync::Arc;
 
@@ -13,6 +15,7 @@ use serde_json::{Value, json};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, watch};
 
+use self::text_search::TextSearch;
 use super::query::AdminQuery;
 use super::{AdminContext, AdminError};
 use crate::attempt::{HeldAttempt, HoldEvent, summarize};
@@ -45,16 +48,7 @@ impl EventFilter {
             fate: text("fate"),
             key: text("key"),
             search: params.get("search").map(str::to_lowercase),
-            repeats: match params.get("repeats") {
-                None => None,
-                Some("true") => Some(true),
-                Some("false") => Some(false),
-                Some(other) => {
-                    return Err(AdminError::bad(format!(
-                        "`repeats` is `{other}`; allowed are: true, false"
-                    )));
-                }
-            },
+            repeats: params.flag("repeats")?,
             correlation: params.get("correlation").map(read_hash).transpose()?,
         };
         one_of("outcome", filter.outcome.as_deref(), &Outcome::ALL.map(Outcome::as_str))?;
@@ -134,7 +128,7 @@ pub(super) async fn list(State(admin): State<AdminContext>, params: AdminQuery) 
             )));
         }
     };
-    if let Some(name) = ["before", "skip"]
+    if let Some(name) = ["before", "skip", "text"]
         .into_iter()
         .find(|name| !newest_first && params.get(name).is_some())
     {
@@ -145,7 +139,14 @@ pub(super) async fn list(State(admin): State<AdminContext>, params: AdminQuery) 
     let (entries, mut value) = if newest_first {
         let before = params.number("before", u64::MAX, u64::MAX)?;
         let skip = usize::try_from(params.number("skip", 0, u64::MAX)?).unwrap_or(usize::MAX);
-        let (entries, total, next) = ledger.newest(skip, limit, |entry| entry.id < before && filter.accepts(entry));
+        let wanted = move |entry: &Entry| entry.id < before && filter.accepts(entry);
+        let (entries, total, next) = match params.get("text").map(TextSearch::parse) {
+            Some(search) => {
+                let ledger = ledger.clone();
+                super::run_blocking(move || search.newest(&ledger, skip, limit, wanted)).await?
+            }
+            None => ledger.newest(skip, limit, wanted),
+        };
         let more = skip.saturating_add(entries.len()) < total;
         (
             entries,
@@ -218,7 +219,7 @@ pub(super) async fn stream(
     headers: HeaderMap,
 ) -> Result<Response, AdminError> {
     let filter = EventFilter::read(&params)?;
-    if let Some(name) = ["order", "before", "skip"]
+    if let Some(name) = ["order", "before", "skip", "text"]
         .into_iter()
         .find(|name| params.get(name).is_some())
     {

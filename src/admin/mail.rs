@@ -10,6 +10,7 @@ use http::StatusCode;
 use serde_json::{Value, json};
 
 use self::filter::MailFilter;
+use super::mailpit::{Search, is_attachment, snippet};
 use super::query::AdminQuery;
 use super::{AdminContext, AdminError, error};
 use crate::attempt::mail::header::{self, decoded};
@@ -22,9 +23,19 @@ type MailMatches = (Scope, Arc<StoredMail>);
 
 /// Lists mails, newest first.
 pub(super) async fn list(State(admin): State<AdminContext>, params: AdminQuery) -> Result<Response, AdminError> {
-    let filter = MailFilter::read(&params)?;
+    // Searches and previews parse mails, which would block the async runtime.
+    super::run_blocking(move || page(&admin.pipeline.store, &params).map(|page| super::answer(StatusCode::OK, &page)))
+        .await?
+}
+
+/// Returns the part of the list that a query asks for.
+fn page(store: &Store, params: &AdminQuery) -> Result<Value, AdminError> {
+    let filter = MailFilter::read(params)?;
+    let search = Search::parse_with_envelope(params.get("query").unwrap_or_default())?;
+    let has_preview = params.flag("preview")?.unwrap_or(false);
     let limit = usize::try_from(params.number("limit", 100, 1000)?).unwrap_or(usize::MAX);
-    let found = find(&admin.pipeline.store, params.scope()?.as_ref(), &filter);
+    let mut found = find(store, params.scope()?.as_ref(), &filter);
+    found.retain(|(scope, mail)| search.finds_stored(store, scope, mail));
     let start = match params.get("before") {
         None => 0,
         Some(id) => match found.iter().position(|(_, mail)| *mail.id == *id) {
@@ -38,11 +49,16 @@ pub(super) async fn list(State(admin): State<AdminContext>, params: AdminQuery) 
     };
     let skip = usize::try_from(params.number("skip", 0, u64::MAX)?).unwrap_or(usize::MAX);
     let start = start.saturating_add(skip).min(found.len());
-    let page = found.iter().skip(start).take(limit);
-    let mails: Vec<Value> = page.map(|(scope, mail)| summary(scope, mail)).collect();
+    let show = |(scope, mail): &MailMatches| {
+        let mut value = summary(scope, mail);
+        if let Some(content) = mail.body.content().filter(|_| has_preview) {
+            value["preview"] = preview(&content);
+        }
+        value
+    };
+    let mails: Vec<Value> = found.iter().skip(start).take(limit).map(show).collect();
     let has_more = start + mails.len() < found.len();
-    let value = json!({"total": found.len(), "has_more": has_more, "mails": mails});
-    Ok(super::answer(StatusCode::OK, &value))
+    Ok(json!({"total": found.len(), "has_more": has_more, "mails": mails}))
 }
 
 /// Shows one mail, parsed.
@@ -164,15 +180,28 @@ fn summary(scope: &Scope, mail: &StoredMail) -> Value {
     })
 }
 
+/// Parses a mail, and removes the secrets from its text and HTML.
+fn parse_with_clean_texts(content: &[u8]) -> ParsedMail {
+    let mut parsed = ParsedMail::read(content);
+    for text in [&mut parsed.text, &mut parsed.html].into_iter().flatten() {
+        *text = secrets::clean(text).into_owned();
+    }
+    parsed
+}
+
+/// Returns what an inbox shows of a mail's content before it is opened. An inline image is no attachment.
+fn preview(content: &[u8]) -> Value {
+    let parsed = parse_with_clean_texts(content);
+    let attachments = parsed.attachments.iter().filter(|file| is_attachment(file)).count();
+    json!({"snippet": secrets::clean(&snippet(&parsed)), "attachments": attachments})
+}
+
 fn detail(scope: &Scope, mail: &StoredMail) -> Value {
     let mut value = summary(scope, mail);
     let Some(content) = mail.body.content() else {
         return value;
     };
-    let mut parsed = ParsedMail::read(&content);
-    for text in [&mut parsed.text, &mut parsed.html].into_iter().flatten() {
-        *text = secrets::clean(text).into_owned();
-    }
+    let mut parsed = parse_with_clean_texts(&content);
     let addresses = [&mut parsed.from, &mut parsed.to, &mut parsed.cc, &mut parsed.reply_to];
     for address in addresses.into_iter().flatten() {
         address.name = secrets::clean(&address.name).into_owned();

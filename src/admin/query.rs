@@ -96,6 +96,13 @@ impl AdminQuery {
         }
     }
 
+    /// Returns a parameter that is `true` or `false`.
+    pub(super) fn flag(&self, name: &str) -> Result<Option<bool>, AdminError> {
+        let wrong = |text| AdminError::bad(format!("`{name}` is `{text}`; allowed are: true, false"));
+        let parse = |text| str::parse(text).map_err(|_| wrong(text));
+        self.get(name).map(parse).transpose()
+    }
+
     /// Returns the scope from `?scope=`, or else from the path or header.
     pub(super) fn scope(&self) -> Result<Option<Scope>, AdminError> {
         match self.get("scope") {

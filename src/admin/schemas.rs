@@ -202,6 +202,7 @@ const MAIL_SUMMARY: Type = object!("MailSummary" {
     id: Text, scope: Text, accepted: Time, message_id: OrNull(&Text), subject: OrNull(&Text), size: Count, sha256: Text,
     envelope: OrNull(&object! { helo: Text, user: OrNull(&Text), sender: Text, recipients: TEXTS, lines: TEXTS }),
     headers: List(&object! { name: Text, value: Text }), body_let_go: Flag, headers_let_go: Flag,
+    preview: Optional(&object! { snippet: Text, attachments: Count }),
 });
 const ADDRESSES_IN_MAIL: Type = Optional(&List(&object! { name: Text, address: Text }));
 pub(super) const MAIL: Type = object!("Mail" MAIL_SUMMARY + {

@@ -115,3 +115,39 @@ fn a_mail_let_go_stays_listed() {
     assert!(shown["size"].as_u64().unwrap() > 50 && shown["sha256"].as_str().unwrap().len() == 64);
     assert!(shown.get("text").is_none());
 }
+
+fn listed(store: &Store, query: &str) -> Value {
+    page(store, &AdminQuery::of(query)).unwrap()
+}
+
+#[test]
+fn a_query_has_mailpits_syntax_and_also_looks_at_the_envelope() {
+    let store = store(1 << 20);
+    for (query, total) in [
+        ("to:ann", 2),
+        ("to:shop", 0),
+        ("from:shop", 3),
+        ("from:ann", 0),
+        ("-to:ann", 1),
+        ("to:ann+subject:%22receipt+17%22", 1),
+        ("subject:hello", 0),
+        ("hello&scope=alice", 1),
+        ("is:unread&limit=1", 3),
+    ] {
+        assert_eq!(listed(&store, &format!("query={query}"))["total"], total, "{query}");
+    }
+    assert!(page(&store, &AdminQuery::of("query=after:never")).is_err());
+}
+
+#[test]
+fn a_preview_is_shown_on_request_and_has_no_secrets() {
+    let (store, evicted) = (store(1 << 20), store(100));
+    let preview = |store, query| listed(store, query)["mails"][0]["preview"].clone();
+    assert_eq!(preview(&store, "subject=receipt"), Value::Null);
+    let expected = json!({"snippet": "hello", "attachments": 0});
+    assert_eq!(preview(&store, "subject=receipt&preview=true"), expected);
+    let secret = preview(&store, "subject=gr&preview=true");
+    assert!(secret["snippet"].as_str().unwrap().starts_with("[secret:"), "{secret}");
+    assert_eq!(preview(&evicted, "subject=receipt&preview=true"), Value::Null);
+    assert!(page(&store, &AdminQuery::of("preview=yes")).is_err());
+}

@@ -79,11 +79,7 @@ impl Mailbox {
             let mails = tx.list::<StoredMail>();
             mails.map(|mail| (tx.get::<Marks>(&mail.id), mail)).collect()
         });
-        let all = all.into_iter().map(|(marks, mail)| MailboxMail {
-            head: mail.head.get().unwrap_or_default(),
-            marks: marks.map(Arc::unwrap_or_clone).unwrap_or_default(),
-            mail,
-        });
+        let all = all.into_iter().map(|(marks, mail)| MailboxMail::new(mail, marks));
         all.partition(|mail| !mail.marks.deleted)
     }
 
@@ -123,6 +119,14 @@ impl Mailbox {
 }
 
 impl MailboxMail {
+    pub(super) fn new(mail: Arc<StoredMail>, marks: Option<Arc<Marks>>) -> Self {
+        Self {
+            head: mail.head.get().unwrap_or_default(),
+            marks: marks.map(Arc::unwrap_or_clone).unwrap_or_default(),
+            mail,
+        }
+    }
+
     /// Returns the whole mail.
     pub(super) fn content(&self) -> Result<Bytes, AdminError> {
         self.mail.body.content().ok_or_else(|| gone(&self.mail.id))

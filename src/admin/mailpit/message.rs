@@ -125,7 +125,7 @@ pub(super) fn canonical(name: &str) -> String {
 }
 
 /// Returns whether a part is an attachment for Mailpit. The others are `Inline`.
-pub(super) fn is_attachment(file: &MailAttachment) -> bool {
+pub(in crate::admin) fn is_attachment(file: &MailAttachment) -> bool {
     file.is_attached || file.media_type == "application/octet-stream"
 }
 
@@ -192,7 +192,7 @@ fn common(mail: &MailboxMail, people: &Value) -> Value {
 }
 
 /// Returns the beginning of what a reader sees.
-fn snippet(parsed: &ParsedMail) -> String {
+pub(in crate::admin) fn snippet(parsed: &ParsedMail) -> String {
     let text = parsed
         .html
         .as_deref()

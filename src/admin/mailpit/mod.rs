@@ -19,7 +19,8 @@ use serde_json::{Value, json};
 use time::OffsetDateTime;
 
 use self::mailbox::{Mailbox, MailboxMail, clean_tag};
-use self::search::Search;
+pub(super) use self::message::{is_attachment, snippet};
+pub(super) use self::search::Search;
 use super::openapi::Type::{Count, Text};
 use super::query::AdminQuery;
 use super::routes::Parameter;

@@ -1,17 +1,21 @@
 //! Mailpit's search. A mail must meet all terms: `to:ann` looks at one field, a bare word at the whole mail, and `!` or `-` turns a term round.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::mailbox::MailboxMail;
+use super::mailbox::{MailboxMail, Marks};
 use super::message::is_attachment;
 use crate::admin::AdminError;
+use crate::attempt::mail::inbox::StoredMail;
 use crate::mocks::smtp::text_of_html;
+use crate::store::{Scope, Store};
 
 /// The terms of a search. Without any it finds all mails.
 #[derive(Default)]
-pub(super) struct Search(Vec<Term>);
+pub(in crate::admin) struct Search(Vec<Term>);
 
 struct Term {
     excludes: bool,
@@ -23,6 +27,26 @@ type Condition = Box<dyn Fn(&MailboxMail) -> bool + Send>;
 impl Search {
     /// Reads a search. `zone` is the time zone that the client wants for dates.
     pub(super) fn parse(text: &str, zone: Option<&str>) -> Result<Self, AdminError> {
+        Self::parse_terms(text, |term| condition(term, zone))
+    }
+
+    /// Reads a search of `/_mail`. That list shows the envelope, so `to:` and `from:` look at it as well as at the header.
+    pub(in crate::admin) fn parse_with_envelope(text: &str) -> Result<Self, AdminError> {
+        Self::parse_terms(text, |term| {
+            let in_header = condition(term, None)?;
+            let (name, value) = term.split_once(':').unwrap_or(("", term));
+            let value = comparable(value);
+            let has = move |address: &String| comparable(address).contains(&value);
+            let matches: Condition = match &*name.to_lowercase() {
+                "to" => Box::new(move |mail| mail.head.envelope.recipients.iter().any(&has) || in_header(mail)),
+                "from" => Box::new(move |mail| has(&mail.head.envelope.sender) || in_header(mail)),
+                _ => in_header,
+            };
+            Ok(matches)
+        })
+    }
+
+    fn parse_terms(text: &str, read: impl Fn(&str) -> Result<Condition, AdminError>) -> Result<Self, AdminError> {
         let mut quoted = false;
         let terms = text.split(|c: char| {
             quoted ^= c == '"';
@@ -35,7 +59,7 @@ impl Search {
             let inner = term.strip_prefix(['-', '!']).filter(|inner| !inner.is_empty());
             Ok::<_, AdminError>(Term {
                 excludes: inner.is_some(),
-                matches: condition(inner.unwrap_or(&term), zone)?,
+                matches: read(inner.unwrap_or(&term))?,
             })
         });
         Ok(Self(terms.collect::<Result<_, _>>()?))
@@ -47,6 +71,14 @@ impl Search {
 
     pub(super) fn finds(&self, mail: &MailboxMail) -> bool {
         self.0.iter().all(|term| (term.matches)(mail) != term.excludes)
+    }
+
+    /// Returns whether a mail of a scope meets all terms, even if a client of Mailpit's API has deleted it.
+    pub(in crate::admin) fn finds_stored(&self, store: &Store, scope: &Scope, mail: &Arc<StoredMail>) -> bool {
+        self.is_empty() || {
+            let marks = store.read(scope, |tx| tx.get::<Marks>(&mail.id));
+            self.finds(&MailboxMail::new(Arc::clone(mail), marks))
+        }
     }
 }
 

@@ -289,3 +289,40 @@ async fn long_headers_are_cut_like_bodies_and_the_entry_says_so() {
     )
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn text_finds_subjects_recipients_and_amounts_but_no_secrets() {
+    with(
+        |b| b,
+        async |app: &App| {
+            app.call(Call::charge()).await;
+            let header = "To: ann@example.com\r\nSubject: =?utf-8?q?Rechnung_M=C3=A4rz?=";
+            app.post("ann@example.com", &format!("{header}\r\n\r\nThanks\r\n"))
+                .await;
+            let with_secret = "Subject: Key sk_test_51abcdef\r\n\r\nThanks\r\n";
+            app.post("bob@example.com", with_secret).await;
+            app.settled().await;
+            for (text, ids, total) in [
+                ("Stripe+charge,+10.99+USD", vec![1], 1),
+                ("%22rechnung+M%C3%84RZ%22+to+ann@", vec![2], 1),
+                ("%22m%C3%A4rz+rechnung%22", vec![], 0),
+                ("email", vec![3, 2], 2),
+                ("email&skip=1", vec![2], 2),
+                ("email&limit=1", vec![3], 2),
+                ("email&provider=stripe", vec![], 0),
+                ("51abcdef", vec![], 0),
+                ("", vec![3, 2, 1], 3),
+            ] {
+                let query = format!("/_events?order=newest&text={text}");
+                let page = app.admin(Call::get(&query)).await;
+                let events = page["events"].as_array().unwrap();
+                let shown: Vec<u64> = events.iter().map(|event| event["id"].as_u64().unwrap()).collect();
+                assert_eq!((shown, &page["total"]), (ids, &json!(total)), "{text}");
+            }
+            for path in ["/_events?text=a", "/_events/stream?text=a"] {
+                assert_eq!(app.call(Call::get(path)).await.status, 400, "{path}");
+            }
+        },
+    )
+    .await;
+}
