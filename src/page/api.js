@@ -30,7 +30,7 @@ async function request(path, options = {}) {
   } catch {
     // Not every error is JSON.
   }
-  throw Object.assign(new Error(message || `${response.status} ${response.statusText}`), { field });
+  throw Object.assign(new Error(message || `${response.status} ${response.statusText}`), { field, status: response.status });
 }
 
 /** Makes a path with a query. Values that are empty are left out. */

@@ -1,21 +1,24 @@
 // All calls, newest first, with filters. One opened shows its way, its request, and what the client got.
 
 import { get } from './api.js';
+import { sideBySide } from './compare.js';
 import { code, h, paint } from './dom.js';
-import { virtualList } from './list.js';
+import { filterForm, virtualList } from './list.js';
 import { isEmail, providerName } from './names.js';
+import { originalOf } from './repeats.js';
 import { isolated } from './text.js';
+import { countUnmatched } from './unmatched.js';
 import { steps, way } from './way.js';
-import { between, clock, describe, headersOf, refusal, size } from './words.js';
+import { between, clock, count, describe, headersOf, refusal, size } from './words.js';
 
 /** What became of a call, as a person asks for it, and the query for it. */
 const RESULTS = [
   ['all results', {}],
   ['done', { outcome: 'accepted' }],
-  ['done again', { repeats: true }],
+  ['duplicates', { repeats: true }],
   ['response lost', { fate: 'withheld' }],
   ['client disconnected', { fate: 'lost' }],
-  ['known retry, not done again', { outcome: 'replayed' }],
+  ['replayed, not done again', { outcome: 'replayed' }],
   ['rejected', { outcome: 'refused' }],
   ['read', { outcome: 'read' }],
   ['never arrived', { outcome: 'failed' }],
@@ -24,7 +27,6 @@ const RESULTS = [
 /** Shows a call in a list. */
 export function row(call) {
   const { title, detail } = describe(call);
-  const lost = call.fault && call.fate === 'withheld' ? ' · response lost, as asked' : '';
   const unmodelled = call.unmodelled.length > 0 ? 'not modelled · ' : '';
   const unchanged = call.notes.includes('changed nothing') ? 'changed nothing · ' : '';
   const refused = refusal(call);
@@ -35,15 +37,15 @@ export function row(call) {
       { class: 'what' },
       h('strong', {}, title),
       call.duplicate && h('em', {}, ' again'),
-      h('small', {}, refused || unmodelled + unchanged + detail + lost),
+      h('small', {}, refused || unmodelled + unchanged + detail),
     ),
-    way(call),
+    way(call, true),
   ];
 }
 
 /** Makes the view. */
 export function calls() {
-  const search = h('input', { type: 'search', placeholder: 'Key, path or id', 'aria-label': 'Search calls' });
+  const search = h('input', { type: 'search', placeholder: 'Subject, recipient, amount, key or id', 'aria-label': 'Search calls' });
   const provider = h('select', { 'aria-label': 'Provider' }, h('option', { value: '' }, 'all providers'));
   const result = h(
     'select',
@@ -54,32 +56,27 @@ export function calls() {
   const list = virtualList({
     label: 'Calls, newest first',
     empty: 'No such call.',
+    counter: total,
     id: (call) => call.id,
     href: (call) => `#calls/${call.id}`,
     draw: row,
     async load(skip, limit) {
-      const query = { ...RESULTS[result.value][1], provider: provider.value, search: search.value.trim() };
+      const query = { ...RESULTS[result.value][1], provider: provider.value, text: search.value.trim() };
       const page = await get('/_events', { ...query, order: 'newest', skip, limit, body_bytes: 2000 });
-      total.textContent = page.total.toLocaleString('en');
       return { total: page.total, rows: page.events };
     },
   });
   const detail = h('article', { 'aria-live': 'polite' });
-  const form = h(
-    'form',
-    { class: 'filters', role: 'search', oninput: () => list.restart(), onsubmit: (event) => event.preventDefault() },
-    search,
-    provider,
-    result,
-    total,
-  );
-  let opened = '';
+  const missed = h('p', { class: 'missed', hidden: true });
+  const form = filterForm(list, search, provider, result, total, missed);
+  let [opened, known] = ['', ''];
 
   async function showOpened() {
     if (!opened) return paint(detail, '', () => h('p', { class: 'soft nothing' }, 'Choose a call to see all of it.'));
     try {
       const call = await get(`/_events/${opened}`);
-      if (String(call.id) === opened) paint(detail, call, () => whole(call));
+      const original = call.duplicate && (await originalOf(call));
+      if (String(call.id) === opened) paint(detail, [call, original], () => whole(call, original));
     } catch (error) {
       paint(detail, error.message, () => [
         h('a', { class: 'back', href: '#calls' }, '← Calls'),
@@ -93,10 +90,12 @@ export function calls() {
       h('h1', { class: 'unseen' }, 'Calls'),
       h('div', { class: 'panes' }, h('div', { class: 'pane' }, form, list.element), detail),
     ],
+    /** `#calls/17` opens a call, and `#calls/duplicates` lists all duplicates. */
     open(id) {
-      opened = id;
-      detail.parentElement.classList.toggle('opened', Boolean(id));
-      list.mark(id);
+      if (id === 'duplicates') [result.value, known] = [RESULTS.findIndex(([name]) => name === id), ''];
+      opened = id === 'duplicates' ? '' : id;
+      detail.parentElement.classList.toggle('opened', Boolean(opened));
+      list.mark(opened);
     },
     async refresh({ stats }) {
       const chosen = provider.value;
@@ -105,12 +104,18 @@ export function calls() {
         const names = called.map((name) => h('option', { value: name, selected: name === chosen }, providerName(name)));
         return [h('option', { value: '' }, 'all providers'), names];
       });
-      await Promise.all([list.refresh(), showOpened()]);
+      const number = countUnmatched(stats);
+      missed.hidden = number === 0;
+      paint(missed, number, () => [`Not listed: ${count(number, 'request')} that reached no mock. `, h('a', { href: '#' }, 'See why')]);
+      // A search reads the whole journal, so it is repeated only after a change.
+      const version = JSON.stringify([stats.generation, stats.total]);
+      await Promise.all([(!search.value || version !== known) && list.refresh(), showOpened()]);
+      known = version;
     },
   };
 }
 
-function whole(call) {
+function whole(call, original) {
   const { title, detail } = describe(call);
   const facts = [
     ['Provider', call.provider],
@@ -123,7 +128,6 @@ function whole(call) {
         .map((effect) => `${effect.kind.replaceAll('_', ' ')} ${isolated(effect.id)}`)
         .join(', '),
     ],
-    ['Repeats', call.duplicate && `an earlier call, by its ${call.duplicate}`],
     ['Faults', call.faults.map((fault) => [fault.rule, fault.mode, fault.how].filter(Boolean).join(' ')).join(', ')],
     ['Scope', call.scope],
     ['Client', call.client],
@@ -134,7 +138,8 @@ function whole(call) {
     h('a', { class: 'back', href: '#calls' }, '← Calls'),
     h('h2', { class: 'title' }, title, call.duplicate && h('em', {}, ' again')),
     h('p', { class: 'soft' }, detail),
-    h('div', { class: 'journey' }, way(call), moments(call)),
+    call.duplicate && repeats(call, original),
+    h('div', { class: 'journey' }, !original && way(call), moments(call)),
     mail && h('p', {}, h('a', { href: `#mail/${mail.id}` }, 'Read the email')),
     h('h3', {}, 'What the client got'),
     h('p', {}, got(call)),
@@ -148,6 +153,14 @@ function whole(call) {
     h('h3', {}, call.fate === 'answered' || !call.answer ? 'Response' : 'Response, which the client never got'),
     call.answer ? recorded(String(call.answer.status), call.answer) : h('p', { class: 'soft' }, 'None.'),
   ];
+}
+
+/** Says which call a duplicate repeats, and shows both. */
+function repeats(call, original) {
+  const reason = `It has the same ${call.duplicate.replaceAll('_', ' ')}`;
+  if (!original) return h('p', { class: 'repeats' }, `${reason} as an earlier call, which is no longer in the journal.`);
+  const link = h('a', { href: `#calls/${original.id}` }, `the original, call ${original.id}`);
+  return [h('p', { class: 'repeats' }, `${reason} as `, link, '.'), sideBySide(original, call)];
 }
 
 function moments(call) {

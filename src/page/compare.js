@@ -12,6 +12,16 @@ const USUAL = /^(date|content-length|connection|received|content-type|x-stripe-c
 export function compare({ number, calls }, open) {
   const [first, last] = [calls[0], calls.at(-1)];
   const { title, detail } = describe(first);
+  return h(
+    'details',
+    { class: 'pair', open },
+    h('summary', {}, h('strong', {}, title), h('em', {}, ` ${times(number)}`), h('small', {}, detail)),
+    sideBySide(first, last, number > 2 ? `Again, and ${number - 2} more between` : 'Again'),
+  );
+}
+
+/** Shows a call beside one that repeats it, and what differs. */
+export function sideBySide(first, last, lastName = 'Again') {
   const { different, same } = differences(first, last);
   const side = (call, name, again) =>
     h(
@@ -30,22 +40,14 @@ export function compare({ number, calls }, open) {
         different.map(([label, ...values]) => [h('dt', {}, label), h('dd', {}, isolatedNames(values[again ? 1 : 0] ?? 'none'))]),
       ),
     );
-  return h(
-    'details',
-    { class: 'pair', open },
-    h('summary', {}, h('strong', {}, title), h('em', {}, ` ${times(number)}`), h('small', {}, detail)),
-    h(
-      'div',
-      { class: 'sides' },
-      side(first, 'First'),
-      side(last, number > 2 ? `Again, and ${number - 2} more between` : 'Again', true),
-    ),
+  return [
+    h('div', { class: 'sides' }, side(first, 'First'), side(last, lastName, true)),
     h(
       'p',
-      { class: 'soft' },
+      { class: 'soft same' },
       different.length ? same.length > 0 && `The same in both: ${list(same)}.` : 'Nothing differs but the time.',
     ),
-  );
+  ];
 }
 
 function differences(first, last) {

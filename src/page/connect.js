@@ -38,6 +38,12 @@ export function start(addresses) {
     { class: 'start' },
     part(
       'n8n',
+      h(
+        'p',
+        { class: 'warning' },
+        h('strong', {}, 'Never point an n8n that does real work at ackdrop.'),
+        ' Its runs stay green, but no customer is charged or gets an email. Use a separate n8n for tests.',
+      ),
       smtp && [
         h('p', {}, 'Send Email node: a new SMTP credential, with SSL/TLS off.'),
         code(`Host      ${smtp.host}\nPort      ${smtp.port}\nUser      ${user}\nPassword  any`),

@@ -4,6 +4,7 @@ import { scope, send } from './api.js';
 import { doing, h, paint, say } from './dom.js';
 import { providerName } from './names.js';
 import { isolated, shortened } from './text.js';
+import { countUnmatched } from './unmatched.js';
 import { count, times } from './words.js';
 
 const LOSE = { mode: 'drop-after-commit' };
@@ -101,7 +102,7 @@ export function faults(container, { stats, faults: rules }) {
   paint(
     list,
     rules,
-    () => rules.length > 0 && [h('h2', {}, 'Faults set'), h('ul', { class: 'rules' }, rules.slice(-12).reverse().map(ruleRow))],
+    () => rules.length > 0 && [h('h2', {}, 'Fault rules'), h('ul', { class: 'rules' }, rules.slice(-12).reverse().map(ruleRow))],
   );
 }
 
@@ -197,7 +198,7 @@ export function holds(container, { holds: held }) {
 
 /** Says what leaves, or soon will, if the memory is nearly full. */
 function full({ limit, used, evicted, refused }) {
-  if (refused) return 'The memory is full, and new calls are rejected. Start from zero, or start ackdrop with a larger --memory.';
+  if (refused) return 'The memory is full, and new calls are rejected. Reset, or start ackdrop with a larger --memory.';
   if (evicted) return 'The memory is full: the oldest objects and emails were evicted. All counts are still exact.';
   return limit && used > 0.8 * limit && 'The memory is nearly full: the oldest objects and emails will soon be evicted. Counts stay exact.';
 }
@@ -207,11 +208,12 @@ export function counts(container, stats) {
   const number = (value, twice) => h('td', twice && value ? { class: 'twice' } : {}, value ? value.toLocaleString('en') : '–');
   const names = [...called(stats), 'stripe-webhooks', 'deliveries'].filter((name) => stats.providers[name]?.received);
   const memory = full(stats.memory);
-  container.hidden = names.length === 0 && !memory;
-  paint(container, [stats.providers, memory], () => [
+  const missed = countUnmatched(stats);
+  container.hidden = names.length === 0 && !memory && !missed;
+  paint(container, [stats.providers, memory, missed], () => [
     h('h2', {}, 'Counted at the provider'),
     memory && h('p', { class: 'memory' }, memory),
-    h(
+    names.length > 0 && h(
       'table',
       {},
       h(
@@ -230,11 +232,11 @@ export function counts(container, stats) {
         names.map((name) => {
           const counted = stats.providers[name];
           const others = [
-            counted.replayed && count(counted.replayed, 'known retry', 'known retries'),
+            counted.replayed && `${counted.replayed} replayed`,
             counted.refused && `${counted.refused} rejected`,
             counted.read && count(counted.read, 'read'),
             counted.failed && `${counted.failed} never arrived`,
-            counted.incomplete && `${counted.incomplete} broke off`,
+            counted.incomplete && `${counted.incomplete} incomplete`,
           ].filter(Boolean);
           return h(
             'tr',
@@ -247,7 +249,8 @@ export function counts(container, stats) {
         }),
       ),
     ),
-    stats.total.received > 0 &&
+    missed > 0 && h('p', { class: 'soft' }, `${count(missed, 'request')} reached no mock.`),
+    stats.total.received + missed > 0 &&
       h(
         'button',
         {
@@ -256,7 +259,7 @@ export function counts(container, stats) {
           title: 'Forgets all calls, emails and objects, and removes the faults that were set here',
           onclick: changing(() => send('POST', '/_reset')),
         },
-        'Start from zero',
+        'Reset',
       ),
   ]);
 }

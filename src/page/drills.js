@@ -125,7 +125,7 @@ function setup(start) {
       '). It really runs each time, so what it does elsewhere happens each time, too.',
     ),
   );
-  const summary = h('summary', {}, 'Start another drill');
+  const summary = h('summary', { hidden: true }, 'Start a drill');
   const element = h('details', { class: 'setup', open: true }, summary, form);
   return {
     element,
@@ -134,6 +134,7 @@ function setup(start) {
     turn(drill) {
       element.hidden = running(drill);
       summary.hidden = !drill;
+      summary.textContent = drill ? 'Start another drill' : 'Start a drill';
       element.open = !drill || drill.state === 'failed';
       inputs.url.value ||= drill?.url ?? '';
       if (drill?.field) complain(drill.field, drill.error);

@@ -1,4 +1,4 @@
-// The first view: what happened, in one sentence; what repeats what; the last calls. Beside it, the faults and the counts.
+// The first view: what happened, in one sentence; what repeats what; the last calls. Beside it, the counts and the faults.
 
 import { get } from './api.js';
 import { h, paint } from './dom.js';
@@ -7,6 +7,8 @@ import { counts, faults, holds } from './control.js';
 import { start } from './connect.js';
 import { between, count, everything, headersOf, isSmtp, repeated } from './words.js';
 import { row } from './calls.js';
+import { worstGroups } from './repeats.js';
+import { countUnmatched, unmatched } from './unmatched.js';
 
 /** Makes the view. */
 export function happened() {
@@ -14,25 +16,32 @@ export function happened() {
   const held = h('section', { class: 'held', 'aria-label': 'Held responses' });
   const [pairs, last] = [h('div', { class: 'pairs' }), h('div', { class: 'last' })];
   const side = h('aside');
-  const control = h('div');
-  const numbers = h('section', { 'aria-label': 'Counts' });
-  side.append(control, numbers);
+  const missed = h('section', { class: 'unmatched', 'aria-label': 'Requests that reached no mock', hidden: true });
+  const control = h('div', { class: 'control' });
+  const numbers = h('section', { class: 'counts', 'aria-label': 'Counts', hidden: true });
+  side.append(numbers, control);
   let [known, groups] = ['', []];
 
   return {
-    elements: [head, held, h('div', { class: 'columns' }, pairs, side, last)],
+    elements: [head, held, h('div', { class: 'columns' }, pairs, missed, side, last)],
     async refresh(state) {
       const { stats } = state;
       const asked = stats.total.received > 0;
       const version = [stats.generation, stats.total.duplicates, stats.total.open].join();
       if (version !== known) {
-        groups = stats.total.duplicates ? await repeats() : [];
+        groups = stats.total.duplicates ? await worstGroups(stats.providers) : [];
         known = version;
       }
       const calls = asked ? (await get('/_events', { order: 'newest', limit: 8, body_bytes: 2000 })).events : [];
-      paint(head, [stats.total, stats.effects, groups], () => sentence(stats, groups));
+      paint(head, [stats.total, stats.effects, groups, countUnmatched(stats)], () => sentence(stats, groups));
       holds(held, state);
-      paint(pairs, groups, () => groups.map((group, index) => compare(group, index === 0)));
+      unmatched(missed, stats);
+      const { duplicates } = stats.total;
+      const hasMore = duplicates > groups.length;
+      paint(pairs, [groups, duplicates], () => [
+        groups.map((group, index) => compare(group, index === 0)),
+        hasMore && h('a', { class: 'more', href: '#calls/duplicates' }, `All ${count(duplicates, 'duplicate')}`),
+      ]);
       paint(last, [asked || state.addresses, calls, stats.total.received], () =>
         asked
           ? [
@@ -53,25 +62,15 @@ export function happened() {
   };
 }
 
-/** Returns the newest repeats, each with the calls that it belongs to, oldest first. */
-async function repeats() {
-  const { events } = await get('/_events', { order: 'newest', repeats: true, limit: 100, body_bytes: 0 });
-  const groups = new Map();
-  for (const call of events) {
-    const value = call.correlation[call.duplicate];
-    const key = [call.scope, call.provider, value].join();
-    if (!groups.has(key)) groups.set(key, { scope: call.scope, provider: call.provider, correlation: value });
-    if (groups.size === 3) break;
+function sentence(stats, groups) {
+  const { total, providers, faults: rules } = stats;
+  if (!total.received && countUnmatched(stats)) {
+    const number = countUnmatched(stats);
+    return [
+      h('h1', {}, `${count(number, 'request')} arrived, but ${number === 1 ? 'it reached no' : 'none reached a'} mock.`),
+      h('p', { class: 'why' }, 'Your client can reach ackdrop, but nothing has been counted yet. Here is what to change.'),
+    ];
   }
-  const whole = [...groups.values()].map(async (group) => {
-    const query = { ...group, outcome: 'accepted', order: 'newest', limit: 50, body_bytes: 8000 };
-    const found = await get('/_events', query);
-    return { number: found.total, calls: found.events.reverse() };
-  });
-  return (await Promise.all(whole)).filter((group) => group.calls.length > 1);
-}
-
-function sentence({ total, providers, faults: rules }, groups) {
   if (!total.received) {
     return [
       h('h1', {}, 'Nothing has arrived yet.'),
@@ -88,7 +87,7 @@ function sentence({ total, providers, faults: rules }, groups) {
   if (groups.length) {
     const [group] = groups;
     const [again, rest] = repeated(group.calls[0], group.number);
-    const also = others > 0 && ` ${count(others, 'other thing')} happened again, too.`;
+    const also = others > 0 && ` There ${others === 1 ? 'is' : 'are'} ${count(others, 'other duplicate')}.`;
     return [
       h(
         'h1',
@@ -110,7 +109,7 @@ function sentence({ total, providers, faults: rules }, groups) {
   const done = everything(providers);
   const notes = [
     done && `${done}; none repeats another.`,
-    total.replayed > 0 && `${count(total.replayed, 'retry', 'retries')} came with a known key, so nothing was done again.`,
+    total.replayed > 0 && `${count(total.replayed, 'retry', 'retries')} came with a known key and got the saved response.`,
     total.withheld + total.lost > 0 && `${count(total.withheld + total.lost, 'response')} never reached the client.`,
     !done && rules.armed > 0 && 'A fault waits for the next call.',
   ];

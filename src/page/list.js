@@ -1,14 +1,26 @@
 // A list of any length: only the rows in sight exist, and only their pages are loaded.
 
-import { h } from './dom.js';
+import { doing, h } from './dom.js';
 
 const PAGE = 50;
+/** How many milliseconds a search waits for the next key. The server may have to read every call or email for it. */
+const TYPING_PAUSE = 150;
+
+/** Makes the form of a list's filters. A change restarts the list. */
+export function filterForm(list, ...controls) {
+  let timer;
+  const restartSoon = () => {
+    clearTimeout(timer);
+    timer = setTimeout(doing(() => list.restart()), TYPING_PAUSE);
+  };
+  return h('form', { class: 'filters', role: 'search', oninput: restartSoon, onsubmit: (event) => event.preventDefault() }, controls);
+}
 
 /**
  * Makes a list. `load(skip, limit)` returns `{total, rows}`, newest first; `draw(row)` returns the content of a row, and `id(row)` its id;
- * `href(row)` is where it leads. The arrow keys walk through it.
+ * `href(row)` is where it leads. `counter` is the element that shows the total. The arrow keys walk through it.
  */
-export function virtualList({ label, load, draw, id, href, empty }) {
+export function virtualList({ label, load, draw, id, href, empty, counter }) {
   const rows = h('ol', { 'aria-label': label });
   const element = h('div', { class: 'list' }, rows);
   const nothing = h('p', { class: 'soft nothing', hidden: true }, empty);
@@ -51,6 +63,8 @@ export function virtualList({ label, load, draw, id, href, empty }) {
     const row = height();
     rows.style.height = `${total * row}px`;
     nothing.hidden = total > 0;
+    const shownTotal = total.toLocaleString('en');
+    if (counter.textContent !== shownTotal) counter.textContent = shownTotal;
     const [from, to] = inSight();
     const old = new Map([...rows.children].map((item) => [item.dataset.id, item]));
     const wanted = [];

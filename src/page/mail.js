@@ -2,46 +2,43 @@
 
 import { get, getBlob, root, save } from './api.js';
 import { code, doing, h, paint } from './dom.js';
-import { virtualList } from './list.js';
-import { isolated, isolatedNames, percentDecoded } from './text.js';
-import { clock, size } from './words.js';
+import { filterForm, virtualList } from './list.js';
+import { isEmail } from './names.js';
+import { duplicateThatSent, originalOf } from './repeats.js';
+import { isolated, isolatedNames, percentDecoded, printable } from './text.js';
+import { count, dateAndTime, size } from './words.js';
 
 const CONTENT = 'HTML';
 const TABS = [CONTENT, 'Text', 'Headers', 'Source'];
 
 /** Makes the view. */
 export function mail() {
-  const search = h('input', { type: 'search', placeholder: 'Search subject, people and text', 'aria-label': 'Search emails' });
+  const search = h('input', { type: 'search', placeholder: 'Words, to:, from: or subject:', 'aria-label': 'Search emails' });
   const total = h('output', { class: 'soft' });
+  const wrong = h('p', { class: 'wrong', role: 'alert' });
   let repeats = new Set();
   const list = virtualList({
     label: 'Emails, newest first',
     empty: 'No emails.',
     id: (mail) => mail.id,
     href: (mail) => `#mail/${mail.id}`,
-    draw: (mail) => [
-      h(
-        'span',
-        { class: 'what' },
-        h('strong', {}, isolated(mail.subject || '(no subject)')),
-        mail.again && h('em', {}, ' again'),
-        h('small', {}, `${sender(mail)} → ${recipients(mail)}`),
-      ),
-      h('time', { datetime: mail.accepted }, clock(mail.accepted)),
-    ],
+    counter: total,
+    draw: row,
     async load(skip, limit) {
-      const page = await get('/_mail', { search: search.value.trim(), skip, limit });
-      total.textContent = page.total.toLocaleString('en');
-      return { total: page.total, rows: page.mails.map((mail) => ({ ...mail, again: repeats.has(mail.id) })) };
+      try {
+        const page = await get('/_mail', { query: search.value.trim(), preview: true, skip, limit });
+        wrong.textContent = '';
+        return { total: page.total, rows: page.mails.map((mail) => ({ ...mail, again: repeats.has(mail.id) })) };
+      } catch (error) {
+        // The search has a date or a size that cannot be read.
+        if (error.status !== 400) throw error;
+        wrong.textContent = printable(error.message);
+        return { total: 0, rows: [] };
+      }
     },
   });
   const detail = h('article');
-  const form = h(
-    'form',
-    { class: 'filters', role: 'search', oninput: () => list.restart(), onsubmit: (event) => event.preventDefault() },
-    search,
-    total,
-  );
+  const form = filterForm(list, search, total, wrong);
   let [opened, tab] = ['', CONTENT];
 
   async function showOpened() {
@@ -50,8 +47,10 @@ export function mail() {
     const id = opened;
     try {
       const mail = await get(`/_mail/${id}`);
+      const duplicate = await duplicateThatSent(mail);
+      const note = duplicate && repeatNote(await originalOf(duplicate));
       const choose = (name) => () => ((tab = name), showOpened());
-      if (id === opened) paint(detail, [id, tab], () => whole(mail, tab, choose, repeats.has(id)));
+      if (id === opened) paint(detail, [id, tab], () => whole(mail, tab, choose, note));
     } catch (error) {
       paint(detail, [id, error.message], () => [
         h('a', { class: 'back', href: '#mail' }, '← Emails'),
@@ -90,7 +89,29 @@ const recipients = (mail) => mail.envelope?.recipients.map(isolated).join(', ') 
 const person = ({ name, address }) => (name ? `${isolated(name)} <${isolated(address ?? '')}>` : isolated(address ?? ''));
 const people = (addresses) => addresses?.map(person).join(', ');
 
-function whole(mail, chosen, choose, again) {
+/** Shows an email in the list. */
+function row(mail) {
+  const { snippet = '', attachments = 0 } = mail.preview ?? {};
+  const parties = [recipients(mail) && `to ${recipients(mail)}`, sender(mail) && `from ${sender(mail)}`];
+  return [
+    h('span', { class: 'what' }, h('strong', {}, isolated(mail.subject || '(no subject)')), mail.again && h('em', {}, ' again')),
+    h('time', { datetime: mail.accepted }, dateAndTime(mail.accepted)),
+    h('small', { class: 'parties' }, parties.filter(Boolean).join(' · ')),
+    h('small', { class: 'snippet' }, isolated(snippet)),
+    attachments > 0 && h('small', { class: 'attached' }, count(attachments, 'attachment')),
+  ];
+}
+
+/** Says what a duplicate repeats: an email, or else the call that sent a batch of them. */
+function repeatNote(original) {
+  if (!original) return h('p', { class: 'repeats' }, 'It repeats an earlier email, whose call is no longer in the journal.');
+  const emails = original.effects.filter(({ kind }) => isEmail(original.provider, kind));
+  const [href, name] =
+    emails.length === 1 ? [`#mail/${emails[0].id}`, 'the original email'] : [`#calls/${original.id}`, `the original, call ${original.id}`];
+  return h('p', { class: 'repeats' }, 'It repeats ', h('a', { href }, name), '.');
+}
+
+function whole(mail, chosen, choose, note) {
   const shown = chosen === CONTENT && !mail.html ? 'Text' : chosen;
   const facts = [
     ['From', people(mail.from) || mail.envelope?.sender],
@@ -98,12 +119,15 @@ function whole(mail, chosen, choose, again) {
     ['Cc', people(mail.cc)],
     ['Reply to', people(mail.reply_to)],
     ['Delivered to', recipients(mail)],
+    ['Date', mail.date && isolated(mail.date)],
+    ['Received', dateAndTime(mail.accepted, 'numeric')],
     ['Size', size(mail.size)],
   ].filter(([, value]) => value);
   const tabs = TABS.filter((name) => name !== CONTENT || mail.html);
   return [
     h('a', { class: 'back', href: '#mail' }, '← Emails'),
-    h('h2', { class: 'title' }, isolated(mail.subject || '(no subject)'), again && h('em', {}, ' again')),
+    h('h2', { class: 'title' }, isolated(mail.subject || '(no subject)'), note && h('em', {}, ' again')),
+    note,
     h(
       'dl',
       { class: 'facts' },
@@ -121,15 +145,22 @@ function whole(mail, chosen, choose, again) {
       tabs.map((name) =>
         h('button', { id: `show-${name}`, 'aria-pressed': String(name === shown), onclick: choose(name) }, name),
       ),
+      !mail.body_let_go &&
+        h('button', { class: 'download', onclick: doing(() => save(`/_mail/${mail.id}/raw`, `${mail.id}.eml`)) }, 'Download .eml'),
     ),
     content(mail, shown),
   ];
 }
 
+/** Makes the button that saves a part. A part without a file name is called by what it is. */
 function attachmentButton(mail, attachment, number) {
-  const name = attachment.name ?? `attachment-${number}`;
+  const { name, type, content_id: id } = attachment;
+  const isInline = Boolean(id) && type.startsWith('image/') && [id, encodeURIComponent(id)].some((form) => mail.html?.includes(`cid:${form}`));
+  const label = isInline ? `Inline image ${isolated(name ?? id)}` : isolated(name ?? `Unnamed ${type}`);
   const path = `/_mail/${mail.id}/attachments/${number}`;
-  return h('button', { onclick: doing(() => save(path, name)) }, isolated(name), h('small', {}, ` ${size(attachment.size)}`));
+  const extension = type.match(/^image\/(png|gif|jpeg|webp)$/)?.[1];
+  const file = name ?? (extension ? `image-${number + 1}.${extension}` : `part-${number + 1}`);
+  return h('button', { onclick: doing(() => save(path, file)) }, label, h('small', {}, ` ${size(attachment.size)}`));
 }
 
 function content(mail, shown) {

@@ -16,7 +16,7 @@ const STYLE: &str = "text/css; charset=utf-8";
 const HTML: &str = "text/html; charset=utf-8";
 
 /// The files by name, with their media types.
-const FILES: [(&str, &str, &str); 18] = [
+const FILES: [(&str, &str, &str); 21] = [
     ("mail-frame.html", HTML, include_str!("mail-frame.html")),
     ("style.css", STYLE, include_str!("style.css")),
     ("views.css", STYLE, include_str!("views.css")),
@@ -27,12 +27,15 @@ const FILES: [(&str, &str, &str); 18] = [
     ("control.js", SCRIPT, include_str!("control.js")),
     ("dom.js", SCRIPT, include_str!("dom.js")),
     ("drills.js", SCRIPT, include_str!("drills.js")),
+    ("excerpt.js", SCRIPT, include_str!("excerpt.js")),
     ("happened.js", SCRIPT, include_str!("happened.js")),
     ("list.js", SCRIPT, include_str!("list.js")),
     ("mail.js", SCRIPT, include_str!("mail.js")),
     ("main.js", SCRIPT, include_str!("main.js")),
     ("names.js", SCRIPT, include_str!("names.js")),
+    ("repeats.js", SCRIPT, include_str!("repeats.js")),
     ("text.js", SCRIPT, include_str!("text.js")),
+    ("unmatched.js", SCRIPT, include_str!("unmatched.js")),
     ("way.js", SCRIPT, include_str!("way.js")),
     ("words.js", SCRIPT, include_str!("words.js")),
 ];

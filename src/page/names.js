@@ -2,7 +2,7 @@
 
 /**
  * @typedef {{ name: string, kind: string, effects: string[] }} Operation
- * @typedef {{ provider: string, operation: string, effects: { kind: string }[] }} Call
+ * @typedef {{ provider: string, operation: string, effects: { kind: string, id: string }[] }} Call
  */
 
 /** The names that are not the provider's own with a capital. */
@@ -60,7 +60,7 @@ export function providerName(name) {
   return PROVIDERS.get(name) ?? (isModelled ? capital(name) : name);
 }
 
-/** @param {Call} call */
+/** @param {{ provider: string, operation: string }} call */
 const operationOf = (call) => catalog.get(call.provider)?.find(({ name }) => name === call.operation);
 
 /**
@@ -68,6 +68,20 @@ const operationOf = (call) => catalog.get(call.provider)?.find(({ name }) => nam
  * @param {Call} call
  */
 export const isRead = (call) => operationOf(call)?.kind === 'read';
+
+/**
+ * Returns whether a call moved money.
+ * @param {Call} call
+ */
+export const movesMoney = (call) => call.effects.some(({ kind }) => MONEY.includes(kind));
+
+/**
+ * Returns whether an operation can move money.
+ * @param {string} provider
+ * @param {string} operation
+ */
+export const canMoveMoney = (provider, operation) =>
+  operationOf({ provider, operation })?.effects.some((kind) => MONEY.includes(kind)) ?? false;
 
 /**
  * Returns the kind of effect that names a call: the main one that it had, or else the one that it would have had.

@@ -5,12 +5,12 @@ import { svg } from './dom.js';
 
 const DONE = {
   accepted: 'done',
-  replayed: 'done before',
+  replayed: 'replayed',
   refused: 'rejected',
   read: 'read',
-  unknown: 'nobody knows',
+  unknown: 'unknown',
   failed: 'never done',
-  incomplete: 'never whole',
+  incomplete: 'incomplete',
 };
 
 /** Returns the three steps in words. A step that was not reached is undefined. */
@@ -18,35 +18,41 @@ export function steps(call) {
   const done = DONE[call.outcome];
   let end;
   if (call.fate === 'answered') end = 'responded';
-  else if (call.fate === 'withheld') end = call.fault?.mode === 'error-after-commit' ? 'told it failed' : 'never heard';
+  else if (call.fate === 'withheld') end = call.fault?.mode === 'error-after-commit' ? 'error response' : 'response lost';
   else if (call.fate === 'lost') end = 'disconnected';
   return { done, end };
 }
 
-/** Draws the way of a call. */
-export function way(call) {
+/** Draws the way of a call. The narrow picture is for lists, and names only the step that says most. */
+export function way(call, isNarrow = false) {
   const { done, end } = steps(call);
   const reached = !['failed', 'incomplete', 'unknown', undefined].includes(call.outcome);
-  const middle = { class: call.outcome === 'accepted' ? undefined : 'open', cx: 125, cy: 12, r: 4 };
+  const [width, half] = isNarrow ? [90, 45] : [250, 125];
+  const [stop, breaks] = [width - 10, width - (isNarrow ? 12 : 40)];
+  const middle = { class: call.outcome === 'accepted' ? undefined : 'open', cx: half, cy: 12, r: 4 };
   const heard = call.fate === 'answered';
   const label = ['arrived', done ?? 'not done yet', end ?? 'no response yet'].join(', ');
   const cross = (x) => svg('path', { class: 'x', d: `M${x - 5} 7l10 10M${x + 5} 7l-10 10` });
+  const line = (from, to, isWhole) => svg('path', { class: isWhole ? 'whole' : 'broken', d: `M${from} 12H${to}` });
+  const caption = (x, anchor, text) => svg('text', { x, y: 31, 'text-anchor': anchor }, text);
+  const captions = isNarrow
+    ? caption(half, 'middle', reached && !heard ? (end ?? 'waits') : (done ?? 'waits'))
+    : [
+        caption(0, 'start', 'arrived'),
+        caption(half, 'middle', done ?? 'not yet'),
+        heard || !end ? caption(stop + 4, 'end', end ?? 'waits') : caption(breaks, 'middle', end),
+      ];
   return svg(
     'svg',
-    { class: 'way', viewBox: '0 0 250 34', width: 250, height: 34, role: 'img', 'aria-label': label },
-    svg('path', { class: reached ? 'whole' : 'broken', d: reached ? 'M8 12H121' : 'M14 12H114' }),
+    { class: 'way', viewBox: `0 0 ${width} 34`, width, height: 34, role: 'img', 'aria-label': label },
+    reached ? line(8, half - 4, true) : line(14, half - 11),
     svg('circle', { cx: 8, cy: 12, r: 4 }),
-    done && !reached ? cross(125) : svg('circle', middle),
+    done && !reached ? cross(half) : svg('circle', middle),
     !end
-      ? svg('path', { class: 'broken', d: 'M132 12H236' })
+      ? line(half + 7, stop - 4)
       : heard
-        ? [
-            svg('path', { class: reached ? 'whole' : 'broken', d: reached ? 'M129 12H236' : 'M136 12H236' }),
-            svg('circle', { cx: 240, cy: 12, r: 4 }),
-          ]
-        : [svg('path', { class: 'broken', d: 'M133 12H202' }), cross(210)],
-    svg('text', { x: 0, y: 31 }, 'arrived'),
-    svg('text', { x: 125, y: 31, 'text-anchor': 'middle' }, done ?? 'not yet'),
-    svg('text', { x: heard || !end ? 244 : 212, y: 31, 'text-anchor': heard || !end ? 'end' : 'middle' }, end ?? 'waits'),
+        ? [line(half + (reached ? 4 : 11), stop - 4, reached), svg('circle', { cx: stop, cy: 12, r: 4 })]
+        : [line(half + 8, breaks - 8), cross(breaks)],
+    captions,
   );
 }

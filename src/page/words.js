@@ -1,5 +1,6 @@
 // What a call was, in the words of a person who is no programmer.
 
+import { excerpt } from './excerpt.js';
 import { capital, effectName, isEmail, isRead, mainEffect, providerName } from './names.js';
 import { isolated, isolatedNames, percentDecoded, shortened } from './text.js';
 
@@ -14,6 +15,10 @@ export const times = (number) => ['never', 'once', 'twice'][number] ?? `${number
 
 /** Returns a time of day. */
 export const clock = (time) => new Date(time).toLocaleTimeString('en-GB');
+
+/** Returns a date with its time of day. The year is left out unless it is asked for. */
+export const dateAndTime = (time, year) =>
+  `${new Date(time).toLocaleDateString('en-GB', { day: 'numeric', month: 'short', year })} ${clock(time)}`;
 
 /** Returns the time between two moments, as people say it. */
 export function between(from, to) {
@@ -134,16 +139,21 @@ export function describe(call) {
     const [subject, to] = [subjectOf(call), header(call, 'to')];
     return { title: subject ? `Email “${shortened(subject, 200)}”` : 'Email without a subject', detail: to ? `to ${isolatedNames(to.slice(0, 200))}` : line };
   }
+  // The search of `/_events` decodes the same bodies: those of HTTP requests that came to ackdrop.
+  const body = /^\S+ \//.test(call.line) ? (call.request?.body ?? '') : '';
+  const detail = (omitted) => [key, excerpt(body, omitted)].filter(Boolean).join(' · ') || line;
   if (isEmail(call.provider, kind)) {
     const subject = subjectOf(call);
-    return { title: subject ? `Email “${shortened(subject, 200)}”` : 'Email', detail: `${service} · ${key ?? line}` };
+    const parts = [excerpt(body, /^(subject|raw|from|html)$/i), service, key];
+    return { title: subject ? `Email “${shortened(subject, 200)}”` : 'Email', detail: parts.filter(Boolean).join(' · ') };
   }
-  if (call.provider === 'webhook') return { title: `Webhook${hookName(call)}`, detail: key ?? line };
+  if (call.provider === 'webhook') return { title: `Webhook${hookName(call)}`, detail: detail() };
   if (isRead(call)) return { title: `Read from ${service}`, detail: line };
-  if (!kind || kind === 'request') return { title: unmodelled(call), detail: key ?? line };
+  if (!kind || kind === 'request') return { title: unmodelled(call), detail: detail() };
   if (call.provider === 'orders') return { title: `Order${call.key ? ` “${shortened(call.key)}”` : ''}`, detail: line };
   const amount = call.provider === 'stripe' && money(call);
-  return { title: [capital(effectName(call.provider, kind)), amount].filter(Boolean).join(', '), detail: key ?? line };
+  const title = [capital(effectName(call.provider, kind)), amount].filter(Boolean).join(', ');
+  return { title, detail: detail(amount ? /^(amount|currency|source)$/ : undefined) };
 }
 
 /** Returns how often something was done, as one sentence in two parts. The first part is what must be seen. */

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import net from 'node:net';
-import { check, finish, shell, site, workflow } from './suite.mjs';
+import { check, finish, see, shell, site, workflow } from './suite.mjs';
+import './calls.mjs';
+import './inbox.mjs';
+import './overview.mjs';
 import './texts.mjs';
 
 const axe = readFileSync(new URL('../node_modules/axe-core/axe.min.js', import.meta.url), 'utf8');
 const VIEWS = ['', 'calls', 'mail', 'drills', 'connect'];
-
-/** Waits until an element with this text is there. */
-const see = (page, text, within = 'main') => page.locator(within).getByText(text).first().waitFor();
 
 check(
   'an empty page shows the real addresses, and copies them',
@@ -32,7 +32,7 @@ check('a switch loses the answer of a mail; its repeat is seen at once', {}, asy
   assert.equal(await mail(), '', 'the answer is lost');
   await see(page, 'Everything happened once.');
   await page.getByRole('switch', { name: 'Lose the next response from Email', exact: true, checked: false }).waitFor();
-  await page.getByRole('img', { name: 'arrived, done, never heard' }).first().waitFor();
+  await page.getByRole('img', { name: 'arrived, done, response lost' }).first().waitFor();
   assert.match(await mail(), /^250/);
   await page.getByRole('heading', { name: '2 emails went out for “Receipt 17”. The second repeats the first.' }).waitFor();
   await see(page, 'the mail server’s reply was lost, as you asked');
@@ -42,7 +42,7 @@ check('a switch loses the answer of a mail; its repeat is seen at once', {}, asy
   await page.getByRole('switch', { name: 'Lose the next response from Email', exact: true, checked: true }).click();
   await page.getByRole('switch', { name: 'Lose the next response from Email', exact: true, checked: false }).waitFor();
   assert.equal((await get('/_stats')).faults.armed, 0);
-  await page.getByRole('button', { name: 'Start from zero' }).click();
+  await page.getByRole('button', { name: 'Reset' }).click();
   await see(page, 'Nothing has arrived yet.');
 });
 
@@ -51,7 +51,7 @@ check('held answers are released, and dropped', {}, async ({ page, charge }) => 
     await page.getByText('Something else goes wrong').click();
     await page.getByLabel('Provider').selectOption('Stripe');
     await page.getByLabel('What happens').selectOption('it is done, and the response waits until I decide');
-    await page.getByRole('button', { name: 'Set' }).click();
+    await page.getByRole('button', { name: 'Set', exact: true }).click();
     await see(page, 'waits for its call');
     await page.getByText('Something else goes wrong').click();
   };

@@ -92,8 +92,8 @@ export async function withPage(options, test) {
           headers,
         }),
       get: async (path) => (await fetch(`http://${http}${path}`)).json(),
-      charge: (key) =>
-        suite.post('/v1/charges', new URLSearchParams({ amount: 1099, currency: 'usd', source: 'tok_visa' }), {
+      charge: (key, amount = 1099) =>
+        suite.post('/v1/charges', new URLSearchParams({ amount, currency: 'usd', source: 'tok_visa' }), {
           authorization: 'Bearer sk_test_123',
           'idempotency-key': key,
         }),
@@ -137,13 +137,43 @@ export async function shell(line) {
   return { code: child.exitCode ?? (await new Promise((resolve) => child.on('close', resolve))), out };
 }
 
+/** Waits until an element with this text is there. */
+export const see = (page, text, within = 'main') => page.locator(within).getByText(text).first().waitFor();
+
+/** Opens a view, and waits for an element of it. */
+export async function open(page, hash, selector) {
+  await page.evaluate((hash) => (location.hash = hash), hash);
+  await page.locator(`.in-${hash || 'happened'} ${selector}`).first().waitFor();
+}
+
+/** Posts to another host through the forward proxy. */
+export function postByProxy(proxy, url) {
+  const [host, port] = proxy.split(':');
+  return new Promise((resolve, reject) => {
+    const options = { host, port, method: 'POST', path: url, headers: { host: new URL(url).host } };
+    http.request(options, (response) => response.resume().on('end', resolve)).on('error', reject).end('{}');
+  });
+}
+
+/** Returns the elements that reach past the window, and are not cut off with an ellipsis. */
+export function overflowing() {
+  const isCut = (element) => getComputedStyle(element).textOverflow === 'ellipsis';
+  const isWide = (element) =>
+    element.getBoundingClientRect().right > innerWidth + 1 ||
+    (element.clientWidth > 1 && element.scrollWidth > element.clientWidth + 8 && !isCut(element));
+  const elements = [...document.querySelectorAll('html, body *:not(option, select, input, svg *)')];
+  return elements.filter((element) => element.checkVisibility() && isWide(element)).map((each) => each.outerHTML.slice(0, 80));
+}
+
 let mails = 0;
 
 /** Sends a mail, and returns the last reply, which is empty if the answer was lost. */
-function mail(smtp, { from = 'Shop <shop@example.com>', subject = 'Receipt 17', headers = [], body = 'Thank you.' } = {}) {
+function mail(smtp, options = {}) {
+  const { from = 'Shop <shop@example.com>', to = 'ann@example.com', subject = 'Receipt 17' } = options;
+  const { headers = [], body = 'Thank you.', scope } = options;
   const content = [
     `From: ${from}`,
-    'To: ann@example.com',
+    `To: ${to}`,
     `Subject: ${subject}`,
     `Message-ID: <${++mails}@example.com>`,
     ...headers,
@@ -152,8 +182,9 @@ function mail(smtp, { from = 'Shop <shop@example.com>', subject = 'Receipt 17', 
   ];
   const commands = [
     'EHLO test',
+    ...(scope ? [`AUTH PLAIN ${btoa(`\0~${scope}\0any`)}`] : []),
     'MAIL FROM:<shop@example.com>',
-    'RCPT TO:<ann@example.com>',
+    `RCPT TO:<${to}>`,
     'DATA',
     `${content.join('\r\n')}\r\n.`,
   ];

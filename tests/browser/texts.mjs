@@ -1,33 +1,14 @@
 // How the page shows names and users' text: plain, within a phone's width, and never turned around.
 
 import assert from 'node:assert/strict';
-import http from 'node:http';
-import { check, workflow } from './suite.mjs';
+import { check, open, overflowing, postByProxy, see, workflow } from './suite.mjs';
 
 const PHONE = { viewport: { width: 375, height: 800 } };
 const JSON_BODY = { 'content-type': 'application/json', authorization: 'Bearer test' };
 
-/** Waits until an element with this text is there. */
-const see = (page, text, within = 'main') => page.locator(within).getByText(text).first().waitFor();
-
-/** Opens a view, and waits for an element of it. */
-async function open(page, hash, selector) {
-  await page.evaluate((hash) => (location.hash = hash), hash);
-  await page.locator(`.in-${hash || 'happened'} ${selector}`).first().waitFor();
-}
-
 /** Appends a row to a sheet with an id of the usual length. */
 const appendRow = (post) =>
   post(`/google/v4/spreadsheets/${'a1B2'.repeat(11)}/values/Sheet1:append?valueInputOption=RAW`, { values: [[17]] }, JSON_BODY);
-
-/** Posts to another host through the forward proxy. */
-function postByProxy(proxy, url) {
-  const [host, port] = proxy.split(':');
-  return new Promise((resolve, reject) => {
-    const options = { host, port, method: 'POST', path: url, headers: { host: new URL(url).host } };
-    http.request(options, (response) => response.resume().on('end', resolve)).on('error', reject).end('{}');
-  });
-}
 
 /** Checks the name of every effect and operation that `/_providers` lists. */
 async function everyEffectHasAPlainName({ page, get }) {
@@ -145,16 +126,6 @@ async function inEveryView({ page, post, mail, get, http }, { text, word }, insp
   }
   await post('/_holds/release', {});
   await held;
-}
-
-/** Returns the elements that reach past the window, and are not cut off with an ellipsis. */
-function overflowing() {
-  const isCut = (element) => getComputedStyle(element).textOverflow === 'ellipsis';
-  const isWide = (element) =>
-    element.getBoundingClientRect().right > innerWidth + 1 ||
-    (element.clientWidth > 1 && element.scrollWidth > element.clientWidth + 8 && !isCut(element));
-  const elements = [...document.querySelectorAll('html, body *:not(option, select, input, svg *)')];
-  return elements.filter((element) => element.checkVisibility() && isWide(element)).map((each) => each.outerHTML.slice(0, 80));
 }
 
 check('at 375 px no view overflows, however long the texts are', { flags: ['--stand-in'], context: PHONE }, async (suite) => {
