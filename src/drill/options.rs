@@ -70,7 +70,7 @@ pub(crate) struct DrillOptions {
     pub(crate) fails_on_lost: bool,
     /// The names of the duplicates that do not fail the drill, each with its reason.
     pub(crate) accepted: BTreeMap<String, String>,
-    /// Whether a duplicate may be accepted, so that second faults must follow its scenario too.
+    /// Whether a duplicate may be accepted, so that no run may end early for it, and second faults follow its scenario too.
     pub(crate) may_accept: bool,
     /// What the names of the duplicates begin with.
     pub(crate) name_prefix: String,

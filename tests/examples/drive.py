@@ -96,7 +96,7 @@ def accepted():
     retry = "try:\n                send_receipt(order)\n            except OSError:\n                send_receipt(order)"
     for old, new, only, new_names in (
         ("", "", "2:no-answer", []),
-        ('{"idempotency_key": f"charge-{order}"},', "", "2:no-answer", ["stripe-charge:new-key"]),
+        ('{"idempotency_key": f"charge-{order}"},', "", "2:no-answer", ["stripe-charge:job-retry+new-key"]),
         ("send_receipt(order)", retry, "2:no-answer", ["email-receipt:retry"]),
         ('record.write("done")', "", "redelivered-later", ["email-receipt:repeated-event"]),
     ):

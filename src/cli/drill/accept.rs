@@ -67,7 +67,7 @@ impl AcceptOptions {
         }
         let advice = match added {
             0 => "",
-            _ => " Write your reason behind each one that you accept, remove the others, and drill with --accept-file.",
+            _ => " Write your reason after each one that you accept, remove the others, and drill with --accept-file.",
         };
         let added = counted(added, "name");
         console.say(&format!("Added {added} to {}.{advice}", path.display()));

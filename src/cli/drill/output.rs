@@ -128,7 +128,8 @@ impl Drill {
             .map(Path::new)
             .chain(self.provider.iter().map(AsRef::as_ref))
             .chain(self.accept.files());
-        if is_json || inputs.any(|input| input == file) {
+        let resolved = file.canonicalize().ok();
+        if is_json || inputs.any(|input| input.canonicalize().ok() == resolved) {
             let name = input::name(file);
             return Err(CommandError::Usage(format!(
                 "{name} is no earlier report, so it is not replaced; name another file"

@@ -46,6 +46,29 @@ pub(crate) enum Cause {
 }
 
 pub(crate) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> Cause {
+    match sender(outcome, result, duplicate) {
+        cause @ (Cause::InBaseline | Cause::LaterWork | Cause::Race | Cause::ExpiredKey | Cause::FailedRead) => cause,
+        sender => match (sender, reception(duplicate)) {
+            (_, Some(Cause::Fallback)) => Cause::Fallback,
+            (Cause::ModelRetry, _) | (_, None) => sender,
+            (_, Some(reception)) => reception,
+        },
+    }
+}
+
+/// Returns why the repeat was not recognised, where a key or an id could have done that.
+pub(super) fn reception(Duplicate { first, repeat, .. }: &Duplicate) -> Option<Cause> {
+    let has_same_key = repeat.key().is_some() && repeat.key() == first.key();
+    match () {
+        () if first.request.provider != repeat.request.provider => Some(Cause::Fallback),
+        () if repeat.enforces_key && (repeat.key().is_none() || first.key().is_none()) => Some(Cause::NoKey),
+        () if repeat.enforces_key => Some(Cause::NewKey),
+        () => (repeat.change.kind == "delivery" && has_same_key).then_some(Cause::UncheckedId),
+    }
+}
+
+/// Returns why the call was made again.
+pub(super) fn sender(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> Cause {
     let Duplicate {
         first, repeat, call, ..
     } = duplicate;
@@ -88,13 +111,7 @@ pub(crate) fn cause(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: 
         () if result.name.has_fault(Injection::FailRead) && run.requests.iter().any(is_failed_read) => {
             Cause::FailedRead
         }
-        () if first.request.provider != repeat.request.provider => Cause::Fallback,
         () if model::made_repeat(run, &first.request, &repeat.request) => Cause::ModelRetry,
-        () if repeat.enforces_key && (repeat.key().is_none() || first.key().is_none()) => Cause::NoKey,
-        () if repeat.enforces_key => Cause::NewKey,
-        () if repeat.change.kind == "delivery" && repeat.key().is_some() && repeat.key() == first.key() => {
-            Cause::UncheckedId
-        }
         () if scenario.has(Step::OtherEvents) && !is_repeated_at_once() => Cause::ShortMemory,
         () if scenario.is_refusal() && run.failed.first() == Some(&first.request.id) && is_same_try => {
             Cause::RejectedRecipient

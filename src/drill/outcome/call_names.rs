@@ -50,19 +50,17 @@ pub(crate) fn tell_apart(baseline: &Baseline, names: &mut [CallName]) {
             continue;
         }
         let tells_apart = |kind: &usize| {
-            let all = namesakes
-                .iter()
-                .map(|other| call_details(baseline, **other)[*kind].clone());
+            let all = namesakes.iter().map(|other| details(baseline, **other)[*kind].clone());
             distinct(all.flatten()).len() == namesakes.len()
         };
-        let own = call_details(baseline, call);
+        let own = details(baseline, call);
         let detail = (0..own.len()).find(tells_apart).and_then(|kind| own[kind].clone());
         names[call].what += &format!(" ({})", detail.unwrap_or_else(|| format!("call {}", call + 1)));
     }
 }
 
 /// Returns what may tell a call from another of its name: its operation, its recipient and its amount.
-pub(crate) fn call_details(baseline: &Baseline, call: usize) -> [Option<String>; 3] {
+fn details(baseline: &Baseline, call: usize) -> [Option<String>; 3] {
     let effect = baseline.main_effect(call);
     let category = effect.change.category;
     let operation = Some(effect.request.operation.clone());

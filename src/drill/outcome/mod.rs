@@ -16,7 +16,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use time::macros::format_description;
 
-pub(crate) use self::call_names::{MAX_SINGLE_CALLS, call_details, call_names, tell_apart};
+pub(crate) use self::call_names::{MAX_SINGLE_CALLS, call_names, tell_apart};
 pub(crate) use self::names::CallName;
 pub(crate) use self::network::{DirectConnections, blocked_note};
 use super::observed::{NodeAdvice, Repeat, Request, Run, TryReason};

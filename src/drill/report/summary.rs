@@ -76,7 +76,7 @@ fn verdict_sentence(outcome: &DrillOutcome) -> String {
     };
     match accepted.as_str() {
         "" => verdict,
-        _ if accepted == new => format!("{verdict} Another cause of that is accepted."),
+        _ if accepted == new => format!("{verdict} Other such duplicates are accepted."),
         _ => format!("{verdict} Accepted: one {event} can be {accepted}."),
     }
 }
@@ -91,7 +91,7 @@ pub(super) fn accept_flags(finding: &Finding) -> Option<String> {
 pub(super) fn acceptances(outcome: &DrillOutcome, finding: &Finding) -> Vec<String> {
     let line = |name: &String| match outcome.accepted.get(name)?.as_str() {
         "" => Some(format!("Accepted as {name}")),
-        reason => Some(format!("Accepted as {name}: {reason}")),
+        reason => Some(format!("Accepted as {name}: {}", printable(reason))),
     };
     finding.names.iter().filter_map(line).collect()
 }

@@ -146,8 +146,22 @@ fn a_name_has_no_number_of_a_call_and_nothing_that_changes_between_drills() {
     let twice = job(run(3)).loses_response().mails("b@example.com", SUBJECT);
     let set = accepting(&[], [outcome(baseline(job), vec![("2:no-answer", twice)])]);
     assert_eq!(new_names(&set), ["email-ihre-bestätigung-vom-x:retry"]);
+    let job = |run: Run| run.mails("b@example.com", "订单{run}的收据 [secret:abcdefab]");
+    let twice = job(job(run(3)).loses_response());
+    let set = accepting(&[], [outcome(baseline(job), vec![("1:no-answer", twice)])]);
+    assert_eq!(new_names(&set), ["email-订单-的收据:retry"]);
     assert_eq!(workflow_prefix("flows/order.json", "Order"), "order/");
     assert_eq!(workflow_prefix("all.json", "Send receipts"), "all/send-receipts/");
+}
+
+#[test]
+fn each_repeated_recovery_step_is_a_duplicate_of_its_own() {
+    let mut run = run(3).sends_receipt().loses_response();
+    for subject in ["Voucher", "Apology"].repeat(3) {
+        run = run.mails("friend@example.com", subject);
+    }
+    let set = accepting(&["extra-email-voucher:resend"], [receipts(vec![("1:no-answer", run)])]);
+    assert_eq!(new_names(&set), ["extra-email-apology:resend"]);
 }
 
 #[test]

@@ -309,7 +309,14 @@ impl Judgement {
             };
             (found.len() > allowed.max(1)).then_some(found)
         };
-        if let Some(found) = extras.iter().find_map(repeats) {
+        let mut all: Vec<Vec<Effect>> = Vec::new();
+        for one in &extras {
+            let is_same = |known: &Effect| (known.request.id, &known.change.id) == (one.request.id, &one.change.id);
+            if !all.iter().flatten().any(is_same) {
+                all.extend(repeats(one));
+            }
+        }
+        for found in all {
             self.add_repeat(None, &found, found.len());
         }
     }

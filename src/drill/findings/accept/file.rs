@@ -24,7 +24,7 @@ pub(crate) fn parse(text: &str) -> Result<BTreeMap<String, String>, String> {
         let reason = reason.trim_start().trim_start_matches('#').trim();
         if reason.is_empty() {
             return Err(format!(
-                "line {number}: {} has no reason; write behind the name why this duplicate is accepted",
+                "line {number}: {} has no reason; write after the name why this duplicate is accepted",
                 shown()
             ));
         }

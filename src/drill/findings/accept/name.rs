@@ -1,13 +1,13 @@
 //! The stable name of a duplicate: its call, a colon and its cause. Users keep these names in files, so none may change.
 
-use crate::drill::findings::cause::{Cause, cause};
-use crate::drill::outcome::{DrillOutcome, MAX_SINGLE_CALLS, call_details};
+use crate::drill::findings::cause::{Cause, reception, sender};
+use crate::drill::outcome::{DrillOutcome, MAX_SINGLE_CALLS};
 use crate::drill::scenario::Redelivery;
-use crate::drill::verdict::{Duplicate, Effect, ScenarioResult};
+use crate::drill::verdict::{Baseline, Duplicate, Effect, ScenarioResult, masked};
 use crate::drill::wording::distinct;
-use crate::ledger::summary::Transport;
+use crate::ledger::summary::{Category, Transport};
 
-/// All that `cause_name` returns.
+/// All parts of a cause's name.
 pub(crate) const CAUSES: [&str; 18] = [
     "retry",
     "job-retry",
@@ -31,23 +31,38 @@ pub(crate) const CAUSES: [&str; 18] = [
 
 /// The most words of a subject, a path or a table in a name.
 const MAX_WORDS: usize = 8;
+const MAX_WORD_LENGTH: usize = 19;
 
 /// Checks a name that the user has given.
 pub(crate) fn parse_name(text: &str) -> Result<String, String> {
     let is_call = |call: &str| !call.is_empty() && call.split('/').all(|part| slug(part) == part);
     match text.split_once(':') {
-        Some((call, cause)) if is_call(call) && CAUSES.contains(&cause) => Ok(text.to_owned()),
+        Some((call, cause)) if is_call(call) && cause.split('+').all(|part| CAUSES.contains(&part)) => {
+            Ok(text.to_owned())
+        }
         _ => Err(format!(
-            "a finding's name is CALL:CAUSE, as the report prints it behind --accept, such as email-receipt:retry. The causes are {}",
+            "a finding's name is CALL:CAUSE, as the report prints it after --accept, such as email-receipt:retry. The causes are {}",
             CAUSES.join(", ")
         )),
     }
 }
 
-/// Names the cause. A job that runs again has three names, so that accepting a copy after a crash does not accept one for each event.
-pub(super) fn cause_name(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> &'static str {
+/// Names why the call was made again, and why no key stopped it: `job-retry`, `retry+no-key`.
+pub(super) fn cause_name(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> String {
+    let sender = sender(outcome, result, duplicate);
+    let reception = reception(duplicate).filter(|_| !matches!(sender, Cause::ExpiredKey | Cause::LaterWork));
+    let parts: Vec<_> = [sender]
+        .into_iter()
+        .chain(reception)
+        .map(|cause| part(cause, result))
+        .collect();
+    parts.join("+")
+}
+
+/// A job that runs again has three names, so that accepting a copy after a crash does not accept one for each event.
+fn part(cause: Cause, result: &ScenarioResult) -> &'static str {
     let (run, redelivery) = (&result.run, result.name.scenario.redelivery);
-    match cause(outcome, result, duplicate) {
+    match cause {
         Cause::Retry => "retry",
         Cause::Unguarded if matches!(redelivery, Redelivery::Concurrent | Redelivery::WhileHeld) => "concurrent-run",
         Cause::Unguarded if run.failed.is_empty() && run.killed_after.is_none() => "repeated-event",
@@ -84,12 +99,15 @@ impl CallNames {
     /// Names the calls. Equal names get what tells their calls apart, so that accepting one never accepts a call that is added later.
     pub(super) fn of(outcome: &DrillOutcome) -> Self {
         let baseline = &outcome.baseline;
-        // The calls of a loop, or of one node, share the name of the first.
+        // The calls of one node or of a loop share the name of the first. In a loop, payments must have one amount for that.
         let representative = |call: usize| {
-            let is_few = baseline.group(baseline.calls[call].group).count() <= MAX_SINGLE_CALLS;
-            match outcome.names[call].nodes.is_empty() && is_few {
-                true => call,
-                false => outcome.first_like(call),
+            let mut group = baseline.group(baseline.calls[call].group);
+            match () {
+                () if !outcome.names[call].nodes.is_empty() => outcome.first_like(call),
+                () if group.clone().count() <= MAX_SINGLE_CALLS => call,
+                () => group
+                    .find(|other| amount(baseline, *other) == amount(baseline, call))
+                    .unwrap_or(call),
             }
         };
         let representatives: Vec<_> = (0..outcome.names.len()).map(representative).collect();
@@ -106,14 +124,7 @@ impl CallNames {
             if namesakes.len() <= 1 {
                 return plain[call].clone();
             }
-            let detail = |call: usize, kind: usize| call_details(baseline, call)[kind].as_deref().map(slug);
-            let tells_apart = |kind: &usize| {
-                let all = namesakes.iter().filter_map(|other| detail(*other, *kind));
-                distinct(all).len() == namesakes.len()
-            };
-            let own = (0..3).find(tells_apart).and_then(|kind| detail(call, kind));
-            let place = namesakes.iter().filter(|other| **other <= call).count();
-            slug(&format!("{} {}", plain[call], own.unwrap_or(place.to_string())))
+            slug(&format!("{} {}", plain[call], detail(baseline, call, &namesakes)))
         };
         Self(representatives.iter().map(distinct_name).collect())
     }
@@ -129,26 +140,76 @@ impl CallNames {
     }
 }
 
+/// Returns what a call has and its namesakes lack: its operation, recipient or amount, words of its content, or else its position.
+fn detail(baseline: &Baseline, call: usize, namesakes: &[usize]) -> String {
+    let expected = |call: usize| &baseline.expected[baseline.calls[call].main];
+    let others = || namesakes.iter().copied().filter(|other| *other != call);
+    let details = |call: usize| {
+        let (effect, twin) = (&expected(call).effect, &expected(call).twin);
+        let is_message = effect.change.category == Category::Message && effect.target == twin.target;
+        let recipient = effect.target.rsplit(' ').next().filter(|_| is_message);
+        let recipient = recipient.map(|recipient| format!("to {}", recipient.replace("{run}", "")));
+        let amount = amount(baseline, call).map(str::to_owned);
+        [Some(effect.request.operation.clone()), recipient, amount]
+    };
+    let is_unique =
+        |(kind, own): &(usize, Option<String>)| own.is_some() && others().all(|other| details(other)[*kind] != *own);
+    let own_words = || {
+        let theirs: Vec<_> = others().map(|other| expected(other).pattern.words()).collect();
+        let words = expected(call).pattern.words().into_iter();
+        let own = words.filter(|word| is_plain(word) && theirs.iter().all(|words| !words.contains(word)));
+        Some(own.take(3).collect::<Vec<_>>().join(" ")).filter(|words| !words.is_empty())
+    };
+    let unique = details(call).into_iter().enumerate().find(is_unique);
+    let position = || (others().filter(|other| *other < call).count() + 1).to_string();
+    unique
+        .and_then(|(_, own)| own)
+        .or_else(own_words)
+        .unwrap_or_else(position)
+}
+
+/// Returns the amount of a payment, if it is the same in each run.
+fn amount(baseline: &Baseline, call: usize) -> Option<&str> {
+    let expected = &baseline.expected[baseline.calls[call].main];
+    let (own, twin) = (&expected.effect.change, &expected.twin.change);
+    own.title
+        .as_deref()
+        .filter(|_| own.category == Category::Money && own.title == twin.title)
+}
+
 /// Names an effect by what does not change from drill to drill. `twin` is the same effect in another run.
 fn effect_name(effect: &Effect, twin: Option<&Effect>) -> String {
     let (change, summary) = (&effect.change, &effect.request.summary);
-    let (kind, text): (&str, fn(&Effect) -> &str) = match change.kind.as_str() {
-        "email" => ("email", |effect| effect.change.title.as_deref().unwrap_or_default()),
-        "delivery" => ("webhook", |effect| &effect.change.target),
-        kind if summary.transport == Transport::Sql => (kind, |effect| &effect.change.target),
-        _ if !summary.modelled => ("http", |effect| &effect.request.summary.endpoint),
+    // Two runs agree on a date or a port, and the next drill does not. So numbers stay only in the names of webhooks and tables.
+    let target = |effect: &Effect| effect.target.replace("{run}", "");
+    let (kind, text): (&str, fn(&Effect) -> String) = match change.kind.as_str() {
+        "email" => ("email", |effect| {
+            masked(effect.change.title.as_deref().unwrap_or_default())
+        }),
+        "delivery" => ("webhook", target),
+        kind if summary.transport == Transport::Sql => (kind, target),
+        _ if !summary.modelled => ("http", |effect| masked(&effect.request.summary.endpoint)),
         kind => return slug(&format!("{} {kind}", summary.service)),
     };
-    let words = |effect| text(effect).split(|c: char| c.is_whitespace() || "/:".contains(c));
-    let is_stable = |word: &&str| {
-        // Two runs agree on a date or a port, and the next drill does not.
-        let has_digit = word.contains(char::is_numeric);
-        let may_have_digit = twin.is_some() && kind != "email" && word.contains(char::is_alphabetic);
-        let is_in_twin = twin.is_none_or(|twin| words(twin).any(|other| other == *word));
-        !word.is_empty() && is_in_twin && (may_have_digit || !has_digit)
+    let words = |effect: &Effect| -> Vec<String> {
+        let text = text(effect);
+        let parts = text.split(|c: char| c.is_whitespace() || "/.#".contains(c));
+        parts
+            .filter(|part| !part.contains("[secret") && is_plain(part))
+            .map(slug)
+            .collect()
     };
-    let stable: Vec<_> = words(effect).filter(is_stable).take(MAX_WORDS).collect();
+    let in_twin = twin.map(words);
+    let mut stable = words(effect);
+    stable.retain(|word| !word.is_empty() && in_twin.as_ref().is_none_or(|others| others.contains(word)));
+    stable.truncate(MAX_WORDS);
     slug(&format!("{kind} {}", stable.join(" ")))
+}
+
+/// Returns whether a word is too short to be a token, which has no place in a file that users commit.
+fn is_plain(word: &str) -> bool {
+    let mut parts = word.split(|c: char| !c.is_ascii_alphanumeric());
+    parts.all(|part| part.len() <= MAX_WORD_LENGTH)
 }
 
 /// Joins the letters and digits of a text by hyphens, in lower case. No shell needs quotes for the result.

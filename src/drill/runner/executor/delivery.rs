@@ -85,8 +85,8 @@ impl Execution<'_> {
         // After a failed read, a success that has done nothing would only be made up for.
         let has_done_nothing = scenario.fault == Injection::FailRead && self.run.writes() == 0;
         let is_skipped = scenario.is_extended && options.skips(ScenarioName::redelivered());
-        let is_decided =
-            || scenario.fault != Injection::None && !judge(self.baseline, self.name, &self.run).duplicates.is_empty();
+        let has_duplicate = || !judge(self.baseline, self.name, &self.run).duplicates.is_empty();
+        let is_decided = || scenario.fault != Injection::None && !options.may_accept && has_duplicate();
         let comes_again = follows_success && !options.once && options.traits().can_come_twice;
         (comes_again && !is_skipped && !has_done_nothing && !is_decided()).then_some(TryReason::AfterSuccess)
     }

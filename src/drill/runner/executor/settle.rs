@@ -140,7 +140,8 @@ impl Execution<'_> {
         let is_expected = matches!(judgement.doubt, Some(Doubt::JobNotRetried | Doubt::NotFired))
             || !judgement.missing.is_empty()
             || self.faults.is_in_outage(&self.run);
-        let is_done = !judgement.duplicates.is_empty() && !is_expected && baseline.is_marked;
+        let is_decided = !judgement.duplicates.is_empty() && !self.session.options.may_accept;
+        let is_done = is_decided && !is_expected && baseline.is_marked;
         let may_call_late = is_expected || (is_patient && is_last) || (baseline.is_async && !baseline.is_marked);
         if may_call_late && !is_done { quiet } else { short }
     }
