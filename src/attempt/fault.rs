@@ -278,13 +278,14 @@ impl FaultDecision {
     #[must_use]
     pub fn fired(&self) -> FiredRule {
         let how = match &self.action {
+            _ if self.stalls_after().is_some() => Some(LossKind::Hang.as_str()),
             FaultAction::Fail(RequestLoss::End(how)) | FaultAction::Drop(how) => Some(how.as_str()),
             FaultAction::Fail(RequestLoss::Gateway(_)) | FaultAction::Error(_) => Some("status"),
             _ => None,
         };
         FiredRule {
             rule: Arc::clone(&self.rule),
-            mode: self.mode.as_str(),
+            mode: self.written_mode().as_str(),
             how,
         }
     }

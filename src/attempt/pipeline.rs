@@ -204,6 +204,11 @@ impl<E: AttemptHandler> AttemptRun<E> {
 
     /// Applies the rule that fired at the commit, and sends what it leaves of the answer.
     async fn answer_with(mut self: Box<Self>, fault: FaultDecision, outgoing: OutgoingResponse) {
+        if let Some(body_bytes) = fault.stalls_after() {
+            let mut tracked = TrackedResponse::stalling(outgoing.reply, body_bytes, self.handle);
+            tracked.streamed = outgoing.streamed;
+            return self.responder.answer(tracked);
+        }
         let (pipeline, gone) = (&self.pipeline, self.responder.gone());
         match pipeline.apply_after(fault, &mut self.handle, gone).await {
             AfterCommit::Answer => self.send(outgoing, None, Fate::Answered),

@@ -41,6 +41,8 @@ pub struct TrackedResponse {
     pub cut: Option<u64>,
     /// The fate if all of the answer is sent: answered, or withheld if it is not the provider's own answer.
     pub fate_if_sent: Fate,
+    /// The number of body bytes after which an HTTP response stalls. The connection then hangs.
+    pub(crate) stalls_after: Option<u64>,
     handle: AttemptHandle,
 }
 
@@ -53,8 +55,22 @@ impl TrackedResponse {
             streamed: None,
             cut,
             fate_if_sent,
+            stalls_after: None,
             handle,
         }
+    }
+
+    /// Makes an HTTP response that stalls in its body. It is cut off wherever that part of the body ends, and is never complete.
+    pub(super) fn stalling(reply: Reply, body_bytes: u64, handle: AttemptHandle) -> Self {
+        Self {
+            stalls_after: Some(body_bytes),
+            ..Self::new(reply, Some(u64::MAX), Fate::Withheld, handle)
+        }
+    }
+
+    /// Returns the token that ends the hang of a response that stalls.
+    pub(crate) fn hang(&self) -> Option<CancellationToken> {
+        self.stalls_after.map(|_| self.handle.world_reset().clone())
     }
 
     /// Returns the ledger and the attempt's id, for notes after the attempt has ended.

@@ -27,7 +27,8 @@ pub struct Faults {
 enum FaultsCommand {
     /// Add rules; if one of them is wrong, none is added
     Add {
-        /// A rule as JSON, or in short: 'drop-after-commit; how=reset; on=1'. Or @FILE, or `-` for standard input: JSON, or one short rule per line
+        /// A rule as JSON, or in short: 'drop-after-commit; how=reset; on=1'. Or @FILE, or `-` for standard input: JSON, or one short rule per line.
+        /// 'drop-after-commit; how=hang; bytes=20' stalls an HTTP response after 20 bytes of its body
         #[arg(value_name = "RULE", required = true)]
         rules: Vec<String>,
     },

@@ -248,7 +248,7 @@ fn check_fields_of_mode(reader: &mut RuleReader<'_>, fields: &RuleFields, mode: 
         FaultMode::FailBeforeCommit => check_loss(reader, fields),
         _ => {}
     }
-    check_bytes(reader, fields, mode);
+    check_bytes(reader, fields, mode, protocols);
     if fields.copies.is_some_and(|copies| !(2..=MAX_COPIES).contains(&copies)) {
         reader.report("copies", format!("must be 2 to {MAX_COPIES}"));
     }
@@ -285,7 +285,22 @@ fn check_loss(reader: &mut RuleReader<'_>, fields: &RuleFields) {
     }
 }
 
-fn check_bytes(reader: &mut RuleReader<'_>, fields: &RuleFields, mode: FaultMode) {
+/// Returns whether the rule stalls a response in its body.
+fn stalls(fields: &RuleFields, mode: FaultMode) -> bool {
+    mode == FaultMode::DropAfterCommit && fields.how == Some(LossName::Hang) && fields.bytes.is_some()
+}
+
+fn check_bytes(reader: &mut RuleReader<'_>, fields: &RuleFields, mode: FaultMode, protocols: ProtocolSet) {
+    if stalls(fields, mode) {
+        if !protocols.http && !protocols.words().is_empty() {
+            let why = format!(
+                "with how hang counts the body of an HTTP response, and what this rule names speaks {}",
+                protocols.words()
+            );
+            reader.report_allowing("bytes", why, ["how hang without bytes", "with how truncate"]);
+        }
+        return;
+    }
     let truncates = mode == FaultMode::DropAfterCommit && fields.how == Some(LossName::Truncate);
     let counts_bytes = matches!(fields.step, Some(FaultStep::MidData | FaultStep::Request));
     match (reader.has("bytes"), truncates, counts_bytes) {
@@ -293,7 +308,12 @@ fn check_bytes(reader: &mut RuleReader<'_>, fields: &RuleFields, mode: FaultMode
             reader.report("bytes", "is missing: how much of the response truncate lets through");
         }
         (true, false, false) => {
-            let allowed = ["with how truncate", "with step mid-data", "with step request"];
+            let allowed = [
+                "with how truncate",
+                "with how hang after the commit",
+                "with step mid-data",
+                "with step request",
+            ];
             reader.report_allowing("bytes", "has nothing to count here", allowed);
         }
         (true, false, true) if fields.bytes == Some(0) => {
@@ -392,7 +412,7 @@ fn build(fields: RuleFields, mode: FaultMode, point: FaultPoint, direction: Traf
         Some(FaultStep::Answer) => fields.after.unwrap_or(1),
         _ => 0,
     };
-    let action = action(&fields, mode);
+    let (action, stalls) = (action(&fields, mode), stalls(&fields, mode));
     let mut conditions = fields.conditions;
     if point == FaultPoint::After {
         conditions.push(Condition {
@@ -410,6 +430,7 @@ fn build(fields: RuleFields, mode: FaultMode, point: FaultPoint, direction: Traf
         direction,
         mode,
         action,
+        stalls,
         point,
         step,
         threshold,
@@ -422,8 +443,8 @@ fn action(fields: &RuleFields, mode: FaultMode) -> FaultAction {
     let loss = match fields.how {
         None | Some(LossName::Close) => LossKind::Close,
         Some(LossName::Reset) => LossKind::Reset,
-        Some(LossName::Hang) => LossKind::Hang,
-        Some(LossName::Truncate) => LossKind::Truncate {
+        Some(LossName::Hang) if !stalls(fields, mode) => LossKind::Hang,
+        Some(LossName::Hang | LossName::Truncate) => LossKind::Truncate {
             bytes: fields.bytes.unwrap_or(0),
         },
     };

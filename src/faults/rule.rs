@@ -23,6 +23,8 @@ pub struct RuleSpec {
     pub(super) direction: TrafficDirection,
     pub(super) mode: FaultMode,
     pub(super) action: FaultAction,
+    /// Whether the response stalls in its body, which only an HTTP response can.
+    pub(super) stalls: bool,
     pub(super) point: FaultPoint,
     pub(super) step: Option<FaultStep>,
     /// The number of bytes at which the rule is asked: received bytes for `mid-data` and `request`, and for `answer` the request bytes that
@@ -37,7 +39,7 @@ impl RuleSpec {
     ///
     /// A rule without a step applies where its mode acts. For mail, that is `dot` or `commit`.
     pub(super) fn is_asked(&self, point: FaultPoint, facts: &MatchFacts<'_>) -> bool {
-        if self.point != point || !self.direction.holds(facts) {
+        if self.point != point || !self.direction.holds(facts) || (self.stalls && facts.method.is_none()) {
             return false;
         }
         match (self.step, facts.step) {
@@ -165,10 +167,36 @@ impl FaultStep {
 pub struct FaultDecision {
     /// The rule's id: `f1`, or `header`, `mail-header`, `recipient` for a rule that arrived in the request.
     pub rule: Arc<str>,
-    /// The rule's mode.
+    /// The rule's mode; but [`FaultMode::Delay`] with a truncation as its action, if the response stalls in its body.
     pub mode: FaultMode,
     /// The action.
     pub action: FaultAction,
+}
+
+// The released types can get no field or variant for a stall. So it is a truncation whose rest is delayed for ever, a pair of mode and
+// action that no other rule has. Only this block knows that.
+impl FaultDecision {
+    /// Makes the decision of a rule that fires.
+    pub(super) fn of(rule: Arc<str>, spec: &RuleSpec) -> Self {
+        Self {
+            rule,
+            mode: if spec.stalls { FaultMode::Delay } else { spec.mode },
+            action: spec.action.clone(),
+        }
+    }
+
+    /// Returns the number of body bytes after which the response stalls, if it does.
+    pub(crate) fn stalls_after(&self) -> Option<u64> {
+        match (self.mode, &self.action) {
+            (FaultMode::Delay, FaultAction::Drop(LossKind::Truncate { bytes })) => Some(*bytes),
+            _ => None,
+        }
+    }
+
+    /// Returns the mode that the rule names.
+    pub(crate) fn written_mode(&self) -> FaultMode {
+        self.stalls_after().map_or(self.mode, |_| FaultMode::DropAfterCommit)
+    }
 }
 
 /// The action for one attempt.

@@ -523,10 +523,6 @@ impl InstalledRule {
 
 impl RuleSpec {
     fn decision(&self, id: impl Into<Arc<str>>) -> FaultDecision {
-        FaultDecision {
-            rule: id.into(),
-            mode: self.mode,
-            action: self.action.clone(),
-        }
+        FaultDecision::of(id.into(), self)
     }
 }

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio_util::sync::CancellationToken;
 
 use super::stream::ClientStream;
 use crate::attempt::TrackedResponse;
@@ -41,6 +42,8 @@ struct MeterState {
     /// Whether the response waits for the client to read.
     stalled: bool,
     cut: bool,
+    /// If the connection is to hang after the cut, the token that ends the hang.
+    hang: Option<CancellationToken>,
     /// Whether the body comes to an end even if nobody reads it.
     is_finite: bool,
     /// Whether written bytes are thrown away, because the client has left.
@@ -57,6 +60,7 @@ impl ResponseMeter {
     pub(crate) fn begin(&self, outgoing: TrackedResponse) {
         let mut measured = self.lock();
         measured.is_finite = false;
+        measured.hang = outgoing.hang();
         measured.outgoing = Some(outgoing);
         measured.sent = 0;
         measured.body_over = false;
@@ -67,6 +71,13 @@ impl ResponseMeter {
     /// Marks the end of the response's body; the next flush completes the response.
     pub(crate) fn body_over(&self) {
         self.lock().body_over = true;
+    }
+
+    /// Lets no further byte of the response pass.
+    pub(crate) fn cut_here(&self) {
+        if let Some(outgoing) = &mut self.lock().outgoing {
+            outgoing.cut = Some(0);
+        }
     }
 
     /// Gives up a response that was not sent completely: it counts as lost.
@@ -122,6 +133,12 @@ impl ResponseMeter {
     #[must_use]
     pub(crate) fn is_cut(&self) -> bool {
         self.lock().cut
+    }
+
+    /// Returns the token that ends the hang, if the connection is to hang after it was cut off.
+    #[must_use]
+    pub(crate) fn hang(&self) -> Option<CancellationToken> {
+        self.lock().hang.clone()
     }
 
     fn lock(&self) -> MutexGuard<'_, MeterState> {

@@ -41,6 +41,7 @@ mod secrets;
 mod sending;
 mod slashes;
 mod smtp;
+mod stalls;
 mod stopping;
 mod stripe;
 mod support;

@@ -138,7 +138,13 @@ impl Expected {
             }
             ExpectedAnswer::Nothing(how) => {
                 let size = if let LossKind::Truncate(bytes) = how { bytes } else { 0 };
-                same("bytes of an answer that was to be lost", &size, &answer.size)?;
+                let how = if let LossKind::Stall(_) = how {
+                    same("whole answer", &false, &answer.whole)?;
+                    LossKind::Hang
+                } else {
+                    same("bytes of an answer that was to be lost", &size, &answer.size)?;
+                    how
+                };
                 let right = match answer.end {
                     None => how == LossKind::Hang,
                     Some(End::Reset) => how == LossKind::Reset,

@@ -13,6 +13,8 @@ pub(crate) enum LossKind {
     Hang,
     /// The connection ends after this many bytes of the answer.
     Truncate(usize),
+    /// An HTTP response hangs after at most this many bytes of its body.
+    Stall(usize),
 }
 
 /// The action of a rule.
@@ -118,6 +120,10 @@ impl Rule {
             7 => ("delay", Action::DelayBefore),
             8 => ("delay", Action::DelayAfter),
             9 => ("error-after-commit", Action::Error(if is_mail { 451 } else { 502 })),
+            10 if !is_mail && random.bool() => {
+                let stall = LossKind::Stall(random.choice([0, 7, 100_000]).unwrap_or(0));
+                ("drop-after-commit", Action::Drop(stall))
+            }
             10 | 11 => ("drop-after-commit", Action::Drop(cut)),
             _ => ("drop-after-commit", Action::Drop(how)),
         };
@@ -158,6 +164,7 @@ impl Rule {
                 LossKind::Reset => spec["how"] = "reset".into(),
                 LossKind::Hang => spec["how"] = "hang".into(),
                 LossKind::Truncate(bytes) => (spec["how"], spec["bytes"]) = ("truncate".into(), bytes.into()),
+                LossKind::Stall(bytes) => (spec["how"], spec["bytes"]) = ("hang".into(), bytes.into()),
             },
             Action::FailWith(status) | Action::Refuse(status) | Action::Error(status) => {
                 spec["status"] = status.into();

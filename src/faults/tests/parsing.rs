@@ -278,6 +278,33 @@ fn how_and_its_bytes_belong_together() {
 }
 
 #[test]
+fn a_hang_with_bytes_stalls_only_an_http_response() {
+    let stall = json!({"mode": "drop-after-commit", "how": "hang", "bytes": 20});
+    let decide = |rule: &Value, facts: &MatchFacts<'_>| rules(rule).ask(FaultPoint::After, facts, &[]);
+    let decision = decide(&stall, &charge()).unwrap();
+    assert_eq!(decision.stalls_after(), Some(20));
+    assert_eq!(decision.written_mode().as_str(), "drop-after-commit");
+    assert_eq!(decide(&stall, &mail(FaultStep::Commit)), None);
+    for other in [
+        json!({"mode": "drop-after-commit", "how": "hang"}),
+        json!({"mode": "drop-after-commit", "how": "truncate", "bytes": 20}),
+        json!({"mode": "delay", "delay": "1s"}),
+    ] {
+        assert_eq!(decide(&other, &charge()).unwrap().stalls_after(), None, "{other}");
+    }
+    for (field, value) in [
+        ("provider", "smtp"),
+        ("subject", "Receipt"),
+        ("provider", "hooks"),
+        ("mode", "fail-before-commit"),
+    ] {
+        let mut rule = stall.clone();
+        rule[field] = value.into();
+        assert!(wrong_fields(&rule).contains(&"bytes".to_owned()), "{rule}");
+    }
+}
+
+#[test]
 fn a_status_is_one_that_can_be_sent() {
     for (provider, status, is_valid) in [
         ("stripe", 199, false),

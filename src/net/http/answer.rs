@@ -7,6 +7,7 @@ use http::header::X_CONTENT_TYPE_OPTIONS;
 use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, request};
 
 use super::body::ResponseBody;
+use super::stall::StallingBody;
 use super::{AfterRequests, ConnectionEnded, HttpConnection};
 use crate::attempt::{StreamedResponse, TrackedResponse};
 use crate::faults::{RequestRule, parse_header};
@@ -16,7 +17,18 @@ use crate::ledger::{Ledger, Reply};
 pub(crate) type ResponseResult = Result<Response<ResponseBody>, ConnectionEnded>;
 
 /// Turns a tracked response into one for hyper, and starts to measure it.
-pub(crate) fn answer(connection: &HttpConnection, mut outgoing: TrackedResponse) -> Response<ResponseBody> {
+pub(crate) fn answer(connection: &HttpConnection, outgoing: TrackedResponse) -> Response<ResponseBody> {
+    let stalls_after = outgoing.stalls_after;
+    whole_response(connection, outgoing).map(|body| match stalls_after {
+        None => body,
+        Some(bytes) => {
+            let response_meter = connection.response_meter.clone();
+            ResponseBody::Stalling(Box::new(StallingBody::new(body, bytes, response_meter)))
+        }
+    })
+}
+
+fn whole_response(connection: &HttpConnection, mut outgoing: TrackedResponse) -> Response<ResponseBody> {
     if let Some(streamed) = outgoing.streamed.take() {
         let record = outgoing.record();
         connection.response_meter.begin(outgoing);

@@ -11,6 +11,7 @@ use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 
 use super::request_body::RequestBody;
+use super::stall::StallingBody;
 use crate::attempt::{ByteBudget, OverBudget, StreamBody};
 use crate::compression::{Compression, DecompressError};
 use crate::net::measured::ResponseMeter;
@@ -165,6 +166,8 @@ pub(crate) enum ResponseBody {
         /// The error that broke the body off, held back for one poll.
         delayed_error: Option<axum::Error>,
     },
+    /// One of the two above, of which a fault lets only the first bytes pass.
+    Stalling(Box<StallingBody>),
     /// From the suite itself.
     Suite(axum::body::Body),
     /// From an allowed host, to which the forward proxy sent the request.
@@ -176,6 +179,7 @@ impl ResponseBody {
     pub(super) fn is_finite(&self) -> bool {
         match self {
             Self::Measured { .. } | Self::Relayed { .. } | Self::Forwarded(_) => true,
+            Self::Stalling(_) => false,
             Self::Suite(body) => body.size_hint().exact().is_some(),
         }
     }
@@ -188,6 +192,7 @@ impl Body for ResponseBody {
     fn poll_frame(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         match self.get_mut() {
             Self::Suite(body) => Pin::new(body).poll_frame(cx),
+            Self::Stalling(body) => Pin::new(&mut **body).poll_frame(cx),
             Self::Forwarded(body) => Pin::new(body).poll_frame(cx).map_err(axum::Error::new),
             Self::Relayed {
                 body,
@@ -228,6 +233,7 @@ impl Body for ResponseBody {
     fn is_end_stream(&self) -> bool {
         match self {
             Self::Suite(body) => body.is_end_stream(),
+            Self::Stalling(body) => body.is_end_stream(),
             Self::Forwarded(body) => body.is_end_stream(),
             Self::Relayed {
                 body, delayed_error, ..
@@ -239,6 +245,7 @@ impl Body for ResponseBody {
     fn size_hint(&self) -> SizeHint {
         match self {
             Self::Suite(body) => body.size_hint(),
+            Self::Stalling(body) => body.size_hint(),
             Self::Forwarded(body) => body.size_hint(),
             Self::Relayed { body, .. } => body.size_hint(),
             Self::Measured { bytes, .. } => SizeHint::with_exact(bytes.as_ref().map_or(0, |b| b.len() as u64)),
@@ -253,7 +260,7 @@ impl Drop for ResponseBody {
         match self {
             Self::Measured { response_meter, .. } => response_meter.body_over(),
             Self::Relayed { response_meter, .. } if is_over => response_meter.body_over(),
-            Self::Relayed { .. } | Self::Suite(_) | Self::Forwarded(_) => {}
+            Self::Relayed { .. } | Self::Stalling(_) | Self::Suite(_) | Self::Forwarded(_) => {}
         }
     }
 }

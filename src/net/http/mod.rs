@@ -7,6 +7,7 @@ mod head_timer;
 pub(crate) mod hop;
 mod request_body;
 pub(crate) mod scope;
+mod stall;
 mod tunnel;
 
 use std::fmt;
@@ -35,6 +36,7 @@ use super::stream::ClientStream;
 use super::tls;
 use super::{ConnectionLimits, ServerContext};
 use crate::attempt::{ResponseAction, RunningAttempt};
+use crate::faults::LossKind;
 use crate::ledger::{Ledger, Peer};
 
 use head_timer::HeadTimer;
@@ -261,7 +263,10 @@ pub(crate) async fn serve<F>(
         Some(AfterRequests::Tunnel(serve)) if all_flushed => return serve(stream.with_read_ahead(read)).await,
         // An earlier response was not sent completely, so nothing can follow it.
         Some(AfterRequests::Tunnel(_)) => Ending::Close,
-        _ if connection.response_meter.is_cut() => return stream.cut(stop).await,
+        _ if connection.response_meter.is_cut() => match connection.response_meter.hang() {
+            Some(world_reset) => Ending::Fault(LossKind::Hang, world_reset),
+            None => return stream.cut(stop).await,
+        },
         Some(AfterRequests::Upgrade(upgrade, (ledger, id))) => {
             let (up, down) = tunnel::join(stream, read, upgrade, stop).await;
             ledger.update(id, |entry| {
