@@ -22,6 +22,8 @@ pub(crate) struct StripeError {
     pub(crate) charge: Option<Arc<str>>,
     /// The part of the request that is rejected only because the mock does not model it.
     pub(crate) unmodelled: Option<String>,
+    /// Whether the response tells the client not to retry.
+    pub(crate) forbids_retry: bool,
     intent: Option<RenderedObject>,
     setup: Option<RenderedObject>,
     method: Option<RenderedObject>,
@@ -46,6 +48,7 @@ impl StripeError {
             param: None,
             charge: None,
             unmodelled: None,
+            forbids_retry: false,
             intent: None,
             setup: None,
             method: None,
@@ -76,6 +79,7 @@ impl StripeError {
     pub(crate) fn duplicate_event(identifier: &str) -> Box<Self> {
         let mut failure = Self::invalid(format!("An event already exists with identifier {identifier}."));
         failure.code_in_v2 = Some("duplicate_meter_event");
+        failure.forbids_retry = true;
         failure.param("identifier")
     }
 

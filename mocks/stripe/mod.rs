@@ -31,6 +31,7 @@ mod expand;
 pub(crate) mod form;
 mod ids;
 mod indented;
+mod known;
 mod list;
 mod metadata;
 mod objects;
@@ -46,6 +47,7 @@ mod seed;
 mod test_cards;
 #[cfg(test)]
 mod tests;
+pub(crate) mod trigger;
 mod unmodelled;
 mod v2;
 pub(crate) mod webhooks;
@@ -71,6 +73,7 @@ pub(crate) use objects::WebhookEndpoint;
 use objects::{ListPage, ObjectVersion, Request, SearchPage};
 use params::Params;
 use routes::MatchedRoute;
+use unmodelled::Unmodelled;
 pub use webhooks::StripeWebhooks;
 
 /// The operations that respond with a 402 if the card is declined. A new subscription becomes incomplete instead.
@@ -138,7 +141,12 @@ impl Provider for Stripe {
             tx.unmodelled(UNKNOWN_ROUTE);
             return response::unsaved(response::failure(&refusal::unrecognized(request), call), request, call);
         };
-        let reply = match self.carry_out(tx, request, call, &matched) {
+        let others = Unmodelled::new(matched.known(), matched.route.list);
+        let result = self.carry_out(tx, request, call, &matched, &others);
+        for mark in others.into_marks() {
+            tx.unmodelled(mark);
+        }
+        let reply = match result {
             Ok(reply) => reply,
             Err(failure) => {
                 if let Some(what) = &failure.unmodelled {
@@ -221,11 +229,11 @@ impl Stripe {
         request: &HttpRequest,
         call: &StripeCall,
         matched: &MatchedRoute<'_>,
+        others: &Unmodelled,
     ) -> StripeResult<Reply> {
         let route = matched.route;
-        let params = Params::new(&call.fields);
-        unmodelled::mark_filters(tx, matched, &params);
-        params.check(matched.parameters, !call.v2)?;
+        let params = Params::new(&call.fields).or_else(others);
+        params.check(matched.parameters(), !call.v2)?;
         let paths = expand::read(&params, route)?;
         let paths: Vec<_> = paths.iter().map(Vec::as_slice).collect();
         let decode = |id| percent_encoding::percent_decode_str(id).decode_utf8_lossy();

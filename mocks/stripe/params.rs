@@ -4,6 +4,7 @@ use super::decimal::Decimal;
 use super::error::{StripeError, StripeResult};
 use super::form::{FormFields, FormValue};
 use super::parameter::Parameter;
+use super::unmodelled::Unmodelled;
 
 /// The largest integer that every JSON parser reads exactly (RFC 8259, section 6). Sums of such integers fit into 64 bits.
 const LARGEST: i64 = 1 << 53;
@@ -17,6 +18,8 @@ pub(crate) struct Params<'p> {
     /// The path to these parameters: `card`, `shipping[address]`; empty at the top level.
     path: String,
     fields: &'p FormFields,
+    /// Takes the parameters that Stripe has and the operation does not. Without it they count as unknown.
+    others: Option<&'p Unmodelled>,
 }
 
 /// An update of a field. An empty text clears it.
@@ -29,8 +32,14 @@ pub(crate) enum FieldChange<T> {
 
 impl<'p> Params<'p> {
     pub(crate) fn new(fields: &'p FormFields) -> Self {
-        let path = String::new();
-        Self { path, fields }
+        let (path, others) = (String::new(), None);
+        Self { path, fields, others }
+    }
+
+    /// Lets `others` decide on the parameters that Stripe has and the operation does not take.
+    pub(crate) fn or_else(self, others: &'p Unmodelled) -> Self {
+        let others = Some(others);
+        Self { others, ..self }
     }
 
     /// Returns the full name of a parameter, as the caller wrote it.
@@ -51,33 +60,62 @@ impl<'p> Params<'p> {
         self.fields.get(name).is_some()
     }
 
-    /// Refuses parameters with other names than these, which spaces separate.
+    /// Takes the parameters with these names, which spaces separate. Others of Stripe are not modelled, and the rest are unknown.
     pub(crate) fn only(&self, allowed: &str) -> StripeResult<()> {
-        self.refuse_unless(|name| allowed.split(' ').any(|allowed| allowed == name))
+        self.take(|name| allowed.split(' ').any(|allowed| allowed == name))
     }
 
-    /// Refuses parameters with other names or of the wrong type. `expand` is always allowed if the response can be expanded.
+    /// Like `only`, and also checks the types. `expand` is always allowed if the response can be expanded.
     pub(crate) fn check(&self, allowed: &[Parameter], expands: bool) -> StripeResult<()> {
-        self.refuse_unless(|name| (expands && name == "expand") || allowed.iter().any(|known| known.name == name))?;
+        self.take(|name| (expands && name == "expand") || allowed.iter().any(|known| known.name == name))?;
         for known in allowed {
             if let Some(value) = self.fields.get(known.name) {
-                known.check(value, self)?;
+                known.check(known.name, value, self)?;
             }
         }
         Ok(())
     }
 
-    fn refuse_unless(&self, allowed: impl Fn(&str) -> bool) -> StripeResult<()> {
-        match self.fields.iter().find(|(name, _)| !allowed(name)) {
-            None => Ok(()),
-            Some((name, _)) => {
-                let name = self.name(name);
-                let shown: String = name.chars().take(200).collect();
-                Err(StripeError::invalid(format!("Received unknown parameter: {shown}"))
-                    .code("parameter_unknown")
-                    .param(&shown))
+    fn take(&self, allowed: impl Fn(&str) -> bool) -> StripeResult<()> {
+        for (name, value) in self.fields.iter().filter(|(name, _)| !allowed(name)) {
+            self.check_all_of(name, value, self.known(name))?;
+            self.pass_over(name)?;
+        }
+        Ok(())
+    }
+
+    fn known(&self, name: &str) -> Option<Parameter> {
+        self.others?.known(&self.name(name))
+    }
+
+    /// Marks a parameter as not modelled, or refuses it as such.
+    fn pass_over(&self, name: &str) -> StripeResult<()> {
+        let accepted = self.others.is_some_and(|others| others.accept(name, self.name(name)));
+        if accepted { Ok(()) } else { Err(self.unmodelled(name)) }
+    }
+
+    /// Checks the names and types at every depth of a parameter that no operation parses.
+    fn check_all_of(&self, name: &str, value: &FormValue, known: Option<Parameter>) -> StripeResult<()> {
+        let known = known.ok_or_else(|| self.unknown(name))?;
+        known.check(name, value, self)?;
+        let hashes = match value {
+            FormValue::Nested(_) if !known.is_list() => self.nested(name)?.into_iter().collect(),
+            FormValue::Nested(_) if known.has_members() => self.hashes(name)?,
+            _ => Vec::new(),
+        };
+        for hash in hashes {
+            for (name, value) in hash.fields.iter() {
+                hash.check_all_of(name, value, known.members().get(name))?;
             }
         }
+        Ok(())
+    }
+
+    fn unknown(&self, name: &str) -> Box<StripeError> {
+        let shown: String = self.name(name).chars().take(200).collect();
+        StripeError::invalid(format!("Received unknown parameter: {shown}"))
+            .code("parameter_unknown")
+            .param(&shown)
     }
 
     pub(crate) fn texts(&self) -> StripeResult<Vec<(&'p str, &'p str)>> {
@@ -163,12 +201,16 @@ impl<'p> Params<'p> {
         }
     }
 
+    /// Parses a word. Another word that Stripe has is not modelled, and counts as absent if it is accepted.
     pub(crate) fn one_of(&self, name: &str, allowed: &[&'static str]) -> StripeResult<Option<&'static str>> {
         let Some(text) = self.text(name)? else {
             return Ok(None);
         };
         if let Some(found) = allowed.iter().find(|a| **a == text) {
             return Ok(Some(found));
+        }
+        if self.known(name).is_some_and(|known| known.has_word(text)) {
+            return self.pass_over(name).map(|()| None);
         }
         let list = list_of(allowed);
         let name = self.name(name);
@@ -182,6 +224,7 @@ impl<'p> Params<'p> {
             Some(FormValue::Nested(fields)) => Ok(Some(Params {
                 path: self.name(name),
                 fields,
+                others: self.others,
             })),
             Some(FormValue::Text(_)) => Err(StripeError::invalid("Invalid object").param(&self.name(name))),
         }
@@ -227,6 +270,7 @@ impl<'p> Params<'p> {
             FormValue::Nested(fields) => Ok(Params {
                 path: format!("{}[{place}]", self.name(name)),
                 fields,
+                others: self.others,
             }),
             FormValue::Text(_) => {
                 Err(StripeError::invalid("Invalid object").param(&format!("{}[{place}]", self.name(name))))
@@ -261,7 +305,7 @@ impl<'p> Params<'p> {
         }
     }
 
-    /// Refuses parameters that this provider does not model. Spaces separate their names.
+    /// Refuses parameters that the operation takes in other cases, or that no SDK has. Spaces separate their names.
     pub(crate) fn not_modelled(&self, names: &str) -> StripeResult<()> {
         match names.split(' ').find(|name| self.has(name)) {
             None => Ok(()),

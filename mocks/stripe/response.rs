@@ -15,7 +15,11 @@ pub(crate) fn failure(failure: &StripeError, call: &StripeCall) -> Reply {
         true => v2::render(failure),
         false => failure.render(&call.request_id),
     };
-    Reply::new(failure.status, body)
+    let reply = Reply::new(failure.status, body);
+    match failure.forbids_retry {
+        true => reply.fixed_header("stripe-should-retry", "false"),
+        false => reply,
+    }
 }
 
 /// Returns whether a response is saved under its idempotency key. Only executed requests are: no failed validation, conflict, invalid API

@@ -1,11 +1,12 @@
 //! The table of operations. Routing, dispatch and the provider's description use it. Each resource defines its rows beside its handlers.
 
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
 use http::Method;
 
 use super::context::OperationHandler;
 use super::due;
+use super::known::KnownParameters;
 use super::objects::ResourceKind as Shows;
 use super::operations::{
     account, ackdrop, authenticate, balance, charges, checkout, country_specs, coupons, customer_methods,
@@ -30,7 +31,8 @@ pub(crate) struct StripeRoute {
     path: &'static str,
     pub(crate) name: &'static str,
     effects: &'static [&'static str],
-    /// The parameters with their types, without `expand`.
+    /// The parameters that the operation takes besides `expand` and those in `unmarked.txt`. A bare name has its type in
+    /// `parameters.txt`; one that the SDKs lack, or that allows more than they say, is written with its type.
     params: &'static [&'static str],
     /// The objects in the response.
     pub(crate) shows: Shows,
@@ -49,11 +51,21 @@ pub(crate) enum Verb {
     Delete,
 }
 
+impl Verb {
+    fn as_str(self) -> &'static str {
+        match self {
+            Self::Get => "GET",
+            Self::Post => "POST",
+            Self::Delete => "DELETE",
+        }
+    }
+}
+
 /// The route that matches a path.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MatchedRoute<'p> {
     pub(crate) route: &'static StripeRoute,
-    pub(crate) parameters: &'static [Parameter],
+    row: &'static ParsedRow,
     /// The operation, as in `ABOUT`.
     pub(crate) operation: &'static Operation,
     /// The last id in the path, as sent; empty if there is none.
@@ -63,9 +75,54 @@ pub(crate) struct MatchedRoute<'p> {
 }
 
 impl MatchedRoute<'_> {
+    /// Returns the parameters that the operation takes without a mark.
+    pub(crate) fn parameters(&self) -> &'static [Parameter] {
+        &self.row.parameters().taken
+    }
+
+    /// Returns the parameters that the operation has at Stripe.
+    pub(crate) fn known(&self) -> KnownParameters {
+        self.row.parameters().known
+    }
+
     /// Returns whether the operation has a parameter with this name.
     pub(crate) fn takes(&self, name: &str) -> bool {
-        self.parameters.iter().any(|parameter| parameter.name == name)
+        self.parameters().iter().any(|parameter| parameter.name == name)
+    }
+}
+
+/// A row with its parameters, which are parsed at its first call.
+#[derive(Debug)]
+struct ParsedRow(&'static StripeRoute, OnceLock<RowParameters>);
+
+#[derive(Debug)]
+struct RowParameters {
+    taken: Vec<Parameter>,
+    known: KnownParameters,
+}
+
+impl ParsedRow {
+    fn named(operation: &str) -> &'static Self {
+        let found = ROWS.iter().find(|row| row.0.name == operation);
+        found.expect("the name stands in a table of the provider's own")
+    }
+
+    fn parameters(&self) -> &RowParameters {
+        self.1.get_or_init(|| {
+            let route = self.0;
+            let label = format!("{} {}", route.verb.as_str(), route.path.replace("{parent}", "{id}"));
+            let known = KnownParameters::labelled(&label);
+            let typed = |given: Parameter| {
+                if given.is_limited() {
+                    Some(given)
+                } else {
+                    known.get(given.name)
+                }
+            };
+            let mut taken: Vec<_> = route.params().map(Parameter::read).filter_map(typed).collect();
+            taken.sort_by_key(|parameter| parameter.name);
+            RowParameters { taken, known }
+        })
     }
 }
 
@@ -149,11 +206,9 @@ static ROUTERS: LazyLock<[matchit::Router<usize>; 3]> = LazyLock::new(|| {
     })
 });
 
-/// The rows by index, with their parsed parameters.
-static ROWS: LazyLock<Vec<(&'static StripeRoute, Vec<Parameter>)>> = LazyLock::new(|| {
-    let read = |route: &'static StripeRoute| route.params.iter().copied().map(Parameter::read).collect();
-    rows().map(|route| (route, read(route))).collect()
-});
+/// The rows by index.
+static ROWS: LazyLock<Vec<ParsedRow>> =
+    LazyLock::new(|| rows().map(|route| ParsedRow(route, OnceLock::new())).collect());
 
 /// Finds the route of a method and a path.
 pub(crate) fn find<'p>(method: &Method, path: &'p str) -> Option<MatchedRoute<'p>> {
@@ -166,21 +221,25 @@ pub(crate) fn find<'p>(method: &Method, path: &'p str) -> Option<MatchedRoute<'p
     let path = path.strip_suffix('/').unwrap_or(path);
     let matched = ROUTERS[verb as usize].at(path).ok()?;
     let place = *matched.value;
-    let (route, parameters) = &ROWS[place];
+    let row = &ROWS[place];
     Some(MatchedRoute {
-        route,
-        parameters,
+        route: row.0,
+        row,
         operation: &ABOUT.operations[place],
         id: matched.params.get("id").unwrap_or_default(),
         parent: matched.params.get("parent").unwrap_or_default(),
     })
 }
 
-/// Returns the names of an operation's parameters.
+/// Returns the names of the parameters that an operation takes without a mark.
 pub(crate) fn parameters(operation: &str) -> Vec<&'static str> {
-    let found = ROWS.iter().find(|(route, _)| route.name == operation);
-    let (_, parameters) = found.expect("the name stands in a table of the provider's own");
-    parameters.iter().map(|parameter| parameter.name).collect()
+    let taken = &ParsedRow::named(operation).parameters().taken;
+    taken.iter().map(|parameter| parameter.name).collect()
+}
+
+/// Returns the parameters that an operation has at Stripe.
+pub(crate) fn known(operation: &str) -> KnownParameters {
+    ParsedRow::named(operation).parameters().known
 }
 
 /// Iterates over the rows, in the order of the operations.
@@ -216,10 +275,14 @@ impl StripeRoute {
         self.path
     }
 
-    /// Returns the parameters in the notation of the table.
-    #[cfg(test)]
-    pub(crate) fn params(&self) -> &'static [&'static str] {
+    /// Returns the parameters of the row, and the operation's names in `unmarked.txt`.
+    pub(crate) fn params(&self) -> impl Iterator<Item = &'static str> {
+        let mut lines = include_str!("unmarked.txt").lines();
+        let names = lines.find_map(|line| line.strip_prefix(self.name)?.strip_prefix(' '));
         self.params
+            .iter()
+            .copied()
+            .chain(names.unwrap_or_default().split_whitespace())
     }
 
     /// Marks the response as a list.

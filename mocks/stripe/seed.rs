@@ -15,6 +15,7 @@ use super::operations::{
     refunds, setup_intents, sources, tokens, transfers, webhook_endpoints,
 };
 use super::params::Params;
+use super::unmodelled::Unmodelled;
 use super::{Stripe, payment, routes, search};
 use crate::attempt::{InvalidField, PutResult, SeedProvider, SeedResource};
 use crate::store::Tx;
@@ -114,9 +115,10 @@ impl SeedProvider for Stripe {
             .collect();
         let read =
             of_json(&given).map_err(|malformed| vec![InvalidField::new("", &Value::Null, malformed.to_string())])?;
+        let others = Unmodelled::new(routes::known(row.operation), true);
         let mut context = Context {
             tx,
-            params: Params::new(&read),
+            params: Params::new(&read).or_else(&others),
             id,
             parent: "",
             base_url: "",
@@ -126,7 +128,10 @@ impl SeedProvider for Stripe {
             allowed: &self.allowed,
             client: None,
         };
-        (row.make)(&mut context).map_err(|failure| vec![wrong(&failure, &given)])?;
+        let checked = context.params.only(&row.taken().join(" "));
+        checked
+            .and_then(|()| (row.make)(&mut context))
+            .map_err(|failure| vec![wrong(&failure, &given)])?;
         search::note(tx, self.search_lag, search::SearchVisibility::AtOnce);
         let created = row.kind.find(tx, id).expect("it was just made");
         let shown = serde_json::to_value(shown(tx, created));
@@ -138,9 +143,17 @@ impl SeedProvider for Stripe {
 }
 
 impl SeedRow {
+    /// Returns the fields that are accepted.
+    fn taken(&self) -> Vec<&'static str> {
+        [&*routes::parameters(self.operation), self.more].concat()
+    }
+
+    /// Returns all fields, with those of Stripe that are rejected as not modelled.
     fn fields(&self) -> Vec<&'static str> {
-        let mut fields = [&*routes::parameters(self.operation), self.more].concat();
+        let mut fields = self.taken();
+        fields.extend(routes::known(self.operation).names());
         fields.sort_unstable();
+        fields.dedup();
         fields
     }
 

@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::hash::{Optional, hash};
 use super::{
-    Coupon, LinkTarget, Period, PromotionCode, RenderedObject, ResourceIdentity, ResourceKind, ResourceType,
-    SessionTax, Shipping,
+    AllowedTypes, Coupon, LinkTarget, Period, PromotionCode, RenderedObject, ResourceIdentity, ResourceKind,
+    ResourceType, SessionTax, Shipping,
 };
 use crate::mocks::stripe::currency::Currency;
 use crate::mocks::stripe::ids::letters;
@@ -54,6 +54,7 @@ pub(crate) struct Session {
 /// The fields for the object that a session creates.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SessionTerms {
+    pub(crate) allowed_types: AllowedTypes,
     pub(crate) description: Option<Box<str>>,
     pub(crate) metadata: Metadata,
     pub(crate) manual: bool,
@@ -172,7 +173,7 @@ impl ResourceType for Session {
             adaptive_pricing: (),
             after_expiration: (),
             allow_promotion_codes: self.allow_promotion_codes,
-            allowed_payment_method_types: (),
+            allowed_payment_method_types: self.terms.allowed_types.names(),
             amount_subtotal: buys.then_some(self.subtotal),
             amount_total: buys.then_some(self.total),
             automatic_tax: SessionTax::OFF,

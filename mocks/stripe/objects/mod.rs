@@ -69,7 +69,7 @@ pub(crate) use meter::{Meter, MeterName};
 pub(crate) use meter_event::{Adjustment, MeterEvent, MeterEventIdentifier, MeterEventV2, Payload};
 pub(crate) use payment_intent::{CaptureMethod, CardTerms, Failed, IntentTerms, PaymentIntent, Status, next_action};
 pub(crate) use payment_method::PaymentMethod;
-pub(crate) use payment_types::PaymentTypes;
+pub(crate) use payment_types::{AllowedTypes, PaymentTypes};
 pub(crate) use payout::{Payout, PayoutStatus};
 pub(crate) use preferences::Preferences;
 pub(crate) use price::{Interval, Price, PricePlan, Recurring, Transform};

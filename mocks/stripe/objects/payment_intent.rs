@@ -7,8 +7,8 @@ use serde::Serialize;
 use super::hash::{Optional, hash};
 use super::payment_types::ManagedPayments;
 use super::{
-    Charge, LinkTarget, ObjectVersion, PaymentMethod, PaymentTypes, RenderedObject, ResourceKind, ResourceType,
-    Shipping,
+    AllowedTypes, Charge, LinkTarget, ObjectVersion, PaymentMethod, PaymentTypes, RenderedObject, ResourceKind,
+    ResourceType, Shipping,
 };
 use crate::mocks::stripe::currency::Currency;
 use crate::mocks::stripe::declines::Decline;
@@ -55,6 +55,7 @@ pub(crate) struct Failed {
 /// Optional fields that few payment intents have.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct IntentTerms {
+    pub(crate) allowed_types: AllowedTypes,
     pub(crate) receipt_email: Option<Box<str>>,
     pub(crate) shipping: Option<Box<Shipping>>,
     pub(crate) statement_descriptor: Option<Box<str>>,
@@ -151,7 +152,7 @@ impl ResourceType for PaymentIntent {
         hash!(Json {
             id: &self.id,
             object: "payment_intent",
-            allowed_payment_method_types: (),
+            allowed_payment_method_types: self.terms.as_ref().and_then(|terms| terms.allowed_types.names()),
             amount: self.amount,
             amount_capturable: self.capturable(),
             amount_details: hash!(AmountDetails { tip: Empty {} }),

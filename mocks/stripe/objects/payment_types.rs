@@ -2,6 +2,30 @@
 
 use serde::Serialize;
 
+use crate::mocks::stripe::error::StripeResult;
+use crate::mocks::stripe::params::{FieldChange, Params};
+
+/// The `allowed_payment_method_types` of an intent or a session, as they were sent.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct AllowedTypes(Option<Box<[Box<str>]>>);
+
+impl AllowedTypes {
+    /// Applies the parameter, if the request has it.
+    pub(crate) fn merge(&mut self, params: &Params<'_>) -> StripeResult<()> {
+        const NAME: &str = "allowed_payment_method_types";
+        match params.nested_change(NAME)? {
+            FieldChange::Keep => {}
+            FieldChange::Clear => self.0 = None,
+            FieldChange::Set(_) => self.0 = Some(params.list(NAME)?.into_iter().map(Into::into).collect()),
+        }
+        Ok(())
+    }
+
+    pub(super) fn names(&self) -> Option<&[Box<str>]> {
+        self.0.as_deref()
+    }
+}
+
 /// The types of payment methods that an intent accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PaymentTypes {

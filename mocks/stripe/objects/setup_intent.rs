@@ -7,7 +7,8 @@ use serde::Serialize;
 use super::hash::{Optional, hash};
 use super::payment_types::ManagedPayments;
 use super::{
-    Failed, LinkTarget, PaymentTypes, RenderedObject, ResourceIdentity, ResourceKind, ResourceType, next_action,
+    AllowedTypes, Failed, LinkTarget, PaymentTypes, RenderedObject, ResourceIdentity, ResourceKind, ResourceType,
+    next_action,
 };
 use crate::mocks::stripe::ids::{letters, sibling};
 use crate::mocks::stripe::metadata::Metadata;
@@ -23,6 +24,7 @@ pub(crate) struct Setup {
     pub(crate) description: Option<Arc<str>>,
     pub(crate) return_url: Option<Box<str>>,
     pub(crate) types: PaymentTypes,
+    pub(crate) allowed_types: AllowedTypes,
     pub(crate) failed: Option<Box<Failed>>,
     pub(crate) cancellation: Option<&'static str>,
     /// The URL of the authentication page.
@@ -64,6 +66,7 @@ impl Setup {
             description: None,
             return_url: None,
             types: PaymentTypes::Card,
+            allowed_types: AllowedTypes::default(),
             failed: None,
             cancellation: None,
             page: None,
@@ -102,7 +105,7 @@ impl ResourceType for Setup {
         hash!(Json {
             id: &self.id,
             object: Self::OBJECT,
-            allowed_payment_method_types: (),
+            allowed_payment_method_types: self.allowed_types.names(),
             application: (),
             automatic_payment_methods: self.types.settings(),
             cancellation_reason: self.cancellation,

@@ -12,8 +12,7 @@ use crate::mocks::stripe::routes::{StripeRoute, Verb::Get, row};
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
     row(Get, "/v1/account", "account.retrieve", ResourceKind::Account, &[], &[], retrieve),
-    row(Get, "/v1/accounts", "accounts.list", ResourceKind::Account, &[],
-        &["created{}#", "ending_before$", "limit#", "starting_after$"], list).listing(),
+    row(Get, "/v1/accounts", "accounts.list", ResourceKind::Account, &[], &[], list).listing(),
     row(Get, "/v1/accounts/{id}", "accounts.retrieve", ResourceKind::Account, &[], &[], retrieve_by_id),
 ];
 

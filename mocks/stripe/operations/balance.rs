@@ -27,10 +27,7 @@ const LIST: &[&str] = &[
     "created{}#", "currency$", "ending_before$", "limit#", "payout$", "source$", "starting_after$", "type$",
 ];
 
-/// The parameter that names the part of the balance from which a payout or transfer is taken.
-pub(super) const SOURCE_TYPE: &str = "source_type=bank_account|card|fpx";
-
-/// Parses [`SOURCE_TYPE`]. It is only shown, since all money comes from cards.
+/// Parses the part of the balance from which a payout or transfer is taken. It is only shown, since all money comes from cards.
 pub(super) fn source_type(params: &Params<'_>) -> StripeResult<&'static str> {
     let given = params.one_of("source_type", &["bank_account", "card", "fpx"])?;
     Ok(given.unwrap_or("card"))

@@ -23,28 +23,12 @@ use super::sources;
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/charges", "charges.create", ResourceKind::Charge, &["charge"], CHARGE_CREATE, create),
-    row(Get, "/v1/charges", "charges.list", ResourceKind::Charge, &[],
-        &["created{}#", "customer$", "ending_before$", "limit#", "payment_intent$", "starting_after$", "transfer_group$"], list).listing(),
+    row(Post, "/v1/charges", "charges.create", ResourceKind::Charge, &["charge"], &["card{}$", "payment_method$", "source{}$"], create),
+    row(Get, "/v1/charges", "charges.list", ResourceKind::Charge, &[], &[], list).listing(),
     row(Get, "/v1/charges/search", "charges.search", ResourceKind::Charge, &[], SEARCH, search::<Charge>).listing(),
     row(Get, "/v1/charges/{id}", "charges.retrieve", ResourceKind::Charge, &[], &[], retrieve),
-    row(Post, "/v1/charges/{id}", "charges.update", ResourceKind::Charge, &["charge_update"],
-        &["customer$", "description$", "fraud_details{}", "metadata{}=", "receipt_email$", "shipping{}", "transfer_group$"], update),
-    row(Post, "/v1/charges/{id}/capture", "charges.capture", ResourceKind::Charge, &["charge_capture"],
-        CHARGE_CAPTURE, capture),
-];
-
-#[rustfmt::skip]
-const CHARGE_CREATE: &[&str] = &[
-    "amount#", "application_fee_amount#", "capture?", "card{}$", "currency$", "customer$", "description$", "metadata{}=",
-    "on_behalf_of$", "payment_method$", "radar_options{}", "receipt_email$", "shipping{}", "source{}$", "statement_descriptor$",
-    "statement_descriptor_suffix$", "transfer_data{}", "transfer_group$",
-];
-
-#[rustfmt::skip]
-const CHARGE_CAPTURE: &[&str] = &[
-    "amount#", "application_fee_amount#", "receipt_email$", "statement_descriptor$", "statement_descriptor_suffix$",
-    "transfer_data{}", "transfer_group$",
+    row(Post, "/v1/charges/{id}", "charges.update", ResourceKind::Charge, &["charge_update"], &[], update),
+    row(Post, "/v1/charges/{id}/capture", "charges.capture", ResourceKind::Charge, &["charge_capture"], &[], capture),
 ];
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {

@@ -22,14 +22,14 @@ use super::checkout_terms as terms;
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/checkout/sessions", "checkout_sessions.create", ResourceKind::Session, &["checkout_session"], SESSION_CREATE, create),
-    row(Get, "/v1/checkout/sessions", "checkout_sessions.list", ResourceKind::Session, &[], SESSION_LIST, list).listing(),
+    row(Post, "/v1/checkout/sessions", "checkout_sessions.create", ResourceKind::Session, &["checkout_session"],
+        &["allowed_payment_method_types"], create),
+    row(Get, "/v1/checkout/sessions", "checkout_sessions.list", ResourceKind::Session, &[], &[], list).listing(),
     row(Get, "/v1/checkout/sessions/{id}", "checkout_sessions.retrieve", ResourceKind::Session, &[], &[], retrieve),
-    row(Post, "/v1/checkout/sessions/{id}", "checkout_sessions.update", ResourceKind::Session, &["checkout_session_update"],
-        &["collected_information{}", "line_items[]", "metadata{}=", "shipping_options[]="], update),
+    row(Post, "/v1/checkout/sessions/{id}", "checkout_sessions.update", ResourceKind::Session, &["checkout_session_update"], &[], update),
     row(Post, "/v1/checkout/sessions/{id}/expire", "checkout_sessions.expire", ResourceKind::Session, &["checkout_session_expire"], &[], expire),
     row(Get, "/v1/checkout/sessions/{id}/line_items", "checkout_sessions.line_items", ResourceKind::SessionLine, &[],
-        &["ending_before$", "limit#", "starting_after$"], line_items).listing(),
+        &[], line_items).listing(),
     row(Get, "/v1/test_helpers/checkout/sessions/{id}/complete", "checkout_sessions.page", ResourceKind::Session, &[],
         &["account$"], checkout_complete::show).keyless(),
     row(Post, "/v1/test_helpers/checkout/sessions/{id}/complete", "checkout_sessions.complete", ResourceKind::Session,
@@ -37,31 +37,6 @@ pub(crate) static ROUTES: &[StripeRoute] = &[
         checkout_complete::complete).keyless(),
 ];
 
-#[rustfmt::skip]
-const SESSION_CREATE: &[&str] = &[
-    "adaptive_pricing{}", "after_expiration{}", "allow_promotion_codes?", "automatic_tax{}",
-    "billing_address_collection=auto|required", "branding_settings{}", "cancel_url$", "client_reference_id$",
-    "consent_collection{}", "currency$", "custom_fields[]", "custom_text{}", "customer$", "customer_account$",
-    "customer_creation=always|if_required", "customer_email$", "customer_update{}", "discounts[]",
-    "excluded_payment_method_types[]", "expires_at#", "integration_identifier$", "invoice_creation{}", "line_items[]",
-    "locale=auto|bg|cs|da|de|el|en|en-GB|es|es-419|et|fi|fil|fr|fr-CA|hr|hu|id|it|ja|ko|lt|lv|ms|mt|nb|nl|pl|pt|pt-BR|ro|ru|sk|sl|sv|th|tr|vi|zh|zh-HK|zh-TW",
-    "managed_payments{}", "metadata{}", "mode=payment|setup|subscription", "name_collection{}", "optional_items[]",
-    "origin_context=mobile_app|web", "payment_intent_data{}", "payment_method_collection=always|if_required",
-    "payment_method_configuration$", "payment_method_data{}", "payment_method_options{}", "payment_method_types[]", "permissions{}",
-    "phone_number_collection{}", "redirect_on_completion=always|if_required|never", "return_url$", "saved_payment_method_options{}",
-    "setup_intent_data{}", "shipping_address_collection{}", "shipping_options[]", "submit_type=auto|book|donate|pay|subscribe",
-    "subscription_data{}", "success_url$", "tax_id_collection{}", "ui_mode=elements|embedded_page|hosted_page", "wallet_options{}",
-];
-
-#[rustfmt::skip]
-const SESSION_LIST: &[&str] = &[
-    "created{}#", "customer$", "customer_account$", "customer_details{}", "ending_before$", "limit#", "payment_intent$",
-    "payment_link$", "starting_after$", "status=complete|expired|open", "subscription$",
-];
-
-/// Parameters that are not modelled.
-const NOT_MODELLED: &str = "\
-    after_expiration custom_fields optional_items shipping_address_collection shipping_options wallet_options";
 /// Parameters that are accepted only if they do not enable their feature.
 const SWITCHES: [&str; 5] = [
     "adaptive_pricing",
@@ -73,7 +48,6 @@ const SWITCHES: [&str; 5] = [
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled(NOT_MODELLED)?;
     for name in SWITCHES.into_iter().filter(|name| params.has(name)) {
         let feature = params.nested(name)?.ok_or_else(|| StripeError::missing(name))?;
         if feature.boolean("enabled")? == Some(true) {
@@ -103,9 +77,7 @@ pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
         status: SessionStatus::Open,
         paid: false,
         page: None,
-        ui_mode: params
-            .one_of("ui_mode", &["elements", "embedded_page", "hosted_page"])?
-            .unwrap_or("hosted_page"),
+        ui_mode: terms::ui_mode(&params)?,
         success_url: None,
         cancel_url: None,
         return_url: None,
@@ -154,7 +126,6 @@ pub(crate) fn retrieve(context: &mut Context<'_, '_>) -> StripeResult<OperationR
 
 pub(crate) fn update(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled("collected_information line_items shipping_options")?;
     let mut session = Session::clone(&*find_by_path(context)?);
     session.metadata.merge(&params)?;
     let session = context.tx.put(session);
@@ -186,7 +157,6 @@ pub(crate) fn expired(context: &mut Context<'_, '_>, before: &Session) -> Arc<Se
 
 pub(crate) fn list(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = &context.params;
-    params.not_modelled("payment_link")?;
     let created = CreatedRange::read(params)?;
     let customer = params.text("customer")?;
     let email = match params.nested("customer_details")? {

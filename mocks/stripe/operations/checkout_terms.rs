@@ -26,6 +26,17 @@ pub(super) fn expiry(params: &Params<'_>, now: i64) -> StripeResult<i64> {
     Err(StripeError::invalid(message).param("expires_at"))
 }
 
+/// Parses `ui_mode`, and translates the words of clover to those of later versions.
+pub(super) fn ui_mode(params: &Params<'_>) -> StripeResult<&'static str> {
+    const MODES: [&str; 4] = ["elements", "embedded_page", "form", "hosted_page"];
+    Ok(match params.text("ui_mode")? {
+        Some("custom") => "elements",
+        Some("embedded") => "embedded_page",
+        Some("hosted") => "hosted_page",
+        _ => params.one_of("ui_mode", &MODES)?.unwrap_or("hosted_page"),
+    })
+}
+
 /// Parses the URLs to which the customer returns.
 pub(super) fn urls(session: &mut Session, params: &Params<'_>) -> StripeResult<()> {
     for (name, field) in [
@@ -86,8 +97,7 @@ pub(super) fn lines(
     }
     let mut priced_lines: Vec<(Arc<Price>, i64, Metadata)> = Vec::with_capacity(given.len());
     for given in given {
-        given.only("adjustable_quantity metadata price price_data quantity tax_rates")?;
-        given.not_modelled("tax_rates")?;
+        given.only("adjustable_quantity metadata price price_data quantity")?;
         given
             .amount("quantity")?
             .ok_or_else(|| StripeError::missing(&given.name("quantity")))?;
@@ -211,6 +221,7 @@ fn discount(
 /// Parses the fields for the object that the session creates.
 pub(super) fn terms(params: &Params<'_>, mode: SessionMode) -> StripeResult<SessionTerms> {
     let mut terms = SessionTerms::default();
+    terms.allowed_types.merge(params)?;
     let allowed_name = match mode {
         SessionMode::Payment => "payment_intent_data",
         SessionMode::Setup => "setup_intent_data",
@@ -227,8 +238,7 @@ pub(super) fn terms(params: &Params<'_>, mode: SessionMode) -> StripeResult<Sess
     match mode {
         SessionMode::Payment => for_payment(&mut terms, &given)?,
         SessionMode::Setup => {
-            given.only("description metadata on_behalf_of")?;
-            given.not_modelled("on_behalf_of")?;
+            given.only("description metadata")?;
         }
         SessionMode::Subscription => for_subscription(&mut terms, &given)?,
     }
@@ -238,10 +248,10 @@ pub(super) fn terms(params: &Params<'_>, mode: SessionMode) -> StripeResult<Sess
 }
 
 fn for_payment(terms: &mut SessionTerms, given: &Params<'_>) -> StripeResult<()> {
-    given.only("\
-        application_fee_amount capture_method description metadata on_behalf_of receipt_email setup_future_usage shipping \
-        statement_descriptor statement_descriptor_suffix transfer_data transfer_group")?;
-    given.not_modelled("application_fee_amount on_behalf_of transfer_data")?;
+    given.only(
+        "capture_method description metadata receipt_email setup_future_usage shipping statement_descriptor \
+         statement_descriptor_suffix transfer_group",
+    )?;
     terms.manual = given.one_of("capture_method", &["automatic", "automatic_async", "manual"])? == Some("manual");
     terms.setup_future_usage = given.one_of("setup_future_usage", &["off_session", "on_session"])?;
     given.change("receipt_email")?.apply(&mut terms.receipt_email);
@@ -256,14 +266,9 @@ fn for_payment(terms: &mut SessionTerms, given: &Params<'_>) -> StripeResult<()>
 }
 
 fn for_subscription(terms: &mut SessionTerms, given: &Params<'_>) -> StripeResult<()> {
-    given.only("\
-        application_fee_percent billing_cycle_anchor billing_cycle_anchor_config billing_mode default_tax_rates description \
-        invoice_settings metadata on_behalf_of pending_invoice_item_interval proration_behavior transfer_data trial_end \
-        trial_period_days trial_settings")?;
-    given.not_modelled(
-        "\
-        application_fee_percent billing_cycle_anchor billing_cycle_anchor_config default_tax_rates on_behalf_of \
-        pending_invoice_item_interval transfer_data",
+    given.only(
+        "billing_mode description invoice_settings metadata proration_behavior trial_end trial_period_days \
+         trial_settings",
     )?;
     terms.trial_days = given.amount("trial_period_days")?;
     terms.trial_end = given.integer("trial_end")?;

@@ -9,8 +9,7 @@ use crate::mocks::stripe::routes::{StripeRoute, Verb::Get, row};
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Get, "/v1/country_specs", "country_specs.list", ResourceKind::CountrySpec, &[],
-        &["ending_before$", "limit#", "starting_after$"], list).listing(),
+    row(Get, "/v1/country_specs", "country_specs.list", ResourceKind::CountrySpec, &[], &[], list).listing(),
     row(Get, "/v1/country_specs/{id}", "country_specs.retrieve", ResourceKind::CountrySpec, &[], &[], retrieve),
 ];
 

@@ -19,19 +19,11 @@ use crate::mocks::stripe::routes::{
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/coupons", "coupons.create", ResourceKind::Coupon, &["coupon"], COUPON_CREATE, create),
-    row(Get, "/v1/coupons", "coupons.list", ResourceKind::Coupon, &[],
-        &["created{}#", "ending_before$", "limit#", "starting_after$"], list).listing(),
+    row(Post, "/v1/coupons", "coupons.create", ResourceKind::Coupon, &["coupon"], &[], create),
+    row(Get, "/v1/coupons", "coupons.list", ResourceKind::Coupon, &[], &[], list).listing(),
     row(Get, "/v1/coupons/{id}", "coupons.retrieve", ResourceKind::Coupon, &[], &[], retrieve),
-    row(Post, "/v1/coupons/{id}", "coupons.update", ResourceKind::Coupon, &["coupon_update"],
-        &["currency_options{}", "metadata{}=", "name$"], update),
+    row(Post, "/v1/coupons/{id}", "coupons.update", ResourceKind::Coupon, &["coupon_update"], &[], update),
     row(Delete, "/v1/coupons/{id}", "coupons.delete", ResourceKind::Coupon, &["coupon_delete"], &[], delete),
-];
-
-#[rustfmt::skip]
-const COUPON_CREATE: &[&str] = &[
-    "amount_off#", "applies_to{}", "currency$", "currency_options{}", "duration=forever|once|repeating", "duration_in_months#",
-    "id$", "max_redemptions#", "metadata{}=", "name$", "percent_off%", "redeem_by#",
 ];
 
 /// The maximum length of a name, in characters.
@@ -39,7 +31,6 @@ const MAX_NAME: usize = 40;
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled("applies_to")?;
     let id = match (params.has("id"), context.ids) {
         (false, NewIds::Random) => new_short_id(context),
         _ => context.chosen_or_new_id(&params, ResourceKind::Coupon, "")?,

@@ -7,12 +7,12 @@ use crate::mocks::stripe::objects::{ObjectVersion, PaymentMethod, ResourceKind};
 use crate::mocks::stripe::routes::{StripeRoute, Verb::Get, row};
 
 use super::customer_sources::owner;
-use super::payment_methods::{REDISPLAY, TYPE};
+use super::payment_methods::REDISPLAY;
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
     row(Get, "/v1/customers/{parent}/payment_methods", "customers.payment_methods.list", ResourceKind::PaymentMethod, &[],
-        &["allow_redisplay=always|limited|unspecified", "ending_before$", "limit#", "starting_after$", TYPE], list).listing(),
+        &[], list).listing(),
     row(Get, "/v1/customers/{parent}/payment_methods/{id}", "customers.payment_methods.retrieve", ResourceKind::PaymentMethod, &[], &[],
         retrieve),
 ];

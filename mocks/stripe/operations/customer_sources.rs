@@ -19,17 +19,14 @@ use crate::mocks::stripe::routes::{
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/customers/{parent}/sources", "customers.sources.create", ResourceKind::Card, &["card", "source_attach"],
-        CREATE, create),
-    row(Get, "/v1/customers/{parent}/sources", "customers.sources.list", ResourceKind::Card, &[],
-        &["ending_before$", "limit#", "object$", "starting_after$"], list).listing(),
+    row(Post, "/v1/customers/{parent}/sources", "customers.sources.create", ResourceKind::Card, &["card", "source_attach"], CREATE, create),
+    row(Get, "/v1/customers/{parent}/sources", "customers.sources.list", ResourceKind::Card, &[], &[], list).listing(),
     row(Get, "/v1/customers/{parent}/sources/{id}", "customers.sources.retrieve", ResourceKind::Card, &[], &[], retrieve),
     row(Post, "/v1/customers/{parent}/sources/{id}", "customers.sources.update", ResourceKind::Card,
         &["card_update", "source_update"], UPDATE, update),
     row(Delete, "/v1/customers/{parent}/sources/{id}", "customers.sources.delete", ResourceKind::Card,
         &["card_delete", "source_detach"], &[], delete),
-    row(Post, "/v1/customers/{parent}/cards", "customers.cards.create", ResourceKind::Card, &["card", "source_attach"],
-        CREATE, create),
+    row(Post, "/v1/customers/{parent}/cards", "customers.cards.create", ResourceKind::Card, &["card", "source_attach"], CREATE, create),
     row(Get, "/v1/customers/{parent}/cards", "customers.cards.list", ResourceKind::Card, &[],
         &["ending_before$", "limit#", "starting_after$"], list_cards).listing(),
     row(Get, "/v1/customers/{parent}/cards/{id}", "customers.cards.retrieve", ResourceKind::Card, &[], &[], retrieve),

@@ -22,31 +22,16 @@ use super::{customer_sources, payment_methods};
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/customers", "customers.create", ResourceKind::Customer, &["customer"], CUSTOMER_CREATE, create),
-    row(Get, "/v1/customers", "customers.list", ResourceKind::Customer, &[],
-        &["created{}#", "email$", "ending_before$", "limit#", "starting_after$", "test_clock$"], list).listing(),
+    row(Post, "/v1/customers", "customers.create", ResourceKind::Customer, &["customer"], &["id$", "source{}$"], create),
+    row(Get, "/v1/customers", "customers.list", ResourceKind::Customer, &[], &[], list).listing(),
     row(Get, "/v1/customers/search", "customers.search", ResourceKind::Customer, &[], SEARCH, search::<Customer>).listing(),
     row(Get, "/v1/customers/{id}", "customers.retrieve", ResourceKind::Customer, &[], &[], retrieve),
-    row(Post, "/v1/customers/{id}", "customers.update", ResourceKind::Customer, &["customer_update"], CUSTOMER_UPDATE, update),
+    row(Post, "/v1/customers/{id}", "customers.update", ResourceKind::Customer, &["customer_update"], &["source{}$"], update),
     row(Delete, "/v1/customers/{id}", "customers.delete", ResourceKind::Customer, &["customer_delete"], &[], delete),
     row(Get, "/v1/customers/{parent}/subscriptions", "customers.subscriptions.list", ResourceKind::Subscription, &[],
         &["ending_before$", "limit#", "starting_after$"], subscriptions).listing(),
     row(Get, "/v1/customers/{parent}/balance_transactions", "customers.balance_transactions.list", ResourceKind::BalanceChange, &[],
-        &["created{}#", "ending_before$", "invoice$", "limit#", "starting_after$"], balance_changes).listing(),
-];
-
-#[rustfmt::skip]
-const CUSTOMER_CREATE: &[&str] = &[
-    "address{}=", "balance#", "business_name$", "cash_balance{}", "description$", "email$", "id$", "individual_name$",
-    "invoice_prefix$", "invoice_settings{}", "metadata{}=", "name$", "next_invoice_sequence#", "payment_method$", "phone$", "preferred_locales[]",
-    "shipping{}=", "source{}$", "tax{}", "tax_exempt=|exempt|none|reverse", "tax_id_data[]", "test_clock$",
-];
-
-#[rustfmt::skip]
-const CUSTOMER_UPDATE: &[&str] = &[
-    "address{}=", "balance#", "business_name$", "cash_balance{}", "default_source$", "description$", "email$", "individual_name$",
-    "invoice_prefix$", "invoice_settings{}", "metadata{}=", "name$", "next_invoice_sequence#", "phone$", "preferred_locales[]",
-    "shipping{}=", "source{}$", "tax{}", "tax_exempt=|exempt|none|reverse",
+        &[], balance_changes).listing(),
 ];
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {

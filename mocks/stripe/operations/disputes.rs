@@ -16,11 +16,9 @@ use crate::mocks::stripe::routes::{
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Get, "/v1/disputes", "disputes.list", ResourceKind::Dispute, &[],
-        &["charge$", "created{}#", "ending_before$", "limit#", "payment_intent$", "starting_after$"], list).listing(),
+    row(Get, "/v1/disputes", "disputes.list", ResourceKind::Dispute, &[], &[], list).listing(),
     row(Get, "/v1/disputes/{id}", "disputes.retrieve", ResourceKind::Dispute, &[], &[], retrieve),
-    row(Post, "/v1/disputes/{id}", "disputes.update", ResourceKind::Dispute, &["dispute_update"],
-        &["evidence{}", "metadata{}=", "submit?"], update),
+    row(Post, "/v1/disputes/{id}", "disputes.update", ResourceKind::Dispute, &["dispute_update"], &[], update),
     row(Post, "/v1/disputes/{id}/close", "disputes.close", ResourceKind::Dispute, &["dispute_close"], &[], close),
 ];
 

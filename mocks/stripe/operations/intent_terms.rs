@@ -15,7 +15,8 @@ use super::payment_methods::{self, check_owner};
 /// Merges the parameters that create, update and confirm share.
 pub(crate) fn merge(context: &Context<'_, '_>, intent: &mut PaymentIntent, params: &Params<'_>) -> StripeResult<()> {
     const CAPTURE: [&str; 3] = ["automatic", "automatic_async", "manual"];
-    const TERMS: [&str; 8] = [
+    const TERMS: [&str; 9] = [
+        "allowed_payment_method_types",
         "payment_method_options",
         "receipt_email",
         "return_url",
@@ -60,8 +61,13 @@ const TYPES: [&str; 2] = ["payment_method_types", "allowed_payment_method_types"
 
 /// Refuses an intent that does not allow cards.
 pub(crate) fn check_types(params: &Params<'_>) -> StripeResult<()> {
+    // Stripe.js names the type that its caller asked for, as with `confirmCardPayment`.
+    const EXPECTED: &str = "expected_payment_method_type";
+    if params.text(EXPECTED)?.is_some_and(|expected| expected != "card") {
+        return Err(params.unmodelled(EXPECTED));
+    }
     for name in TYPES {
-        if params.has(name) && !params.list(name)?.contains(&"card") {
+        if matches!(params.nested_change(name)?, FieldChange::Set(_)) && !params.list(name)?.contains(&"card") {
             let message = format!("Only payments by card are modelled here: `{name}` has to include `card`.");
             return Err(StripeError::invalid(message).unmodelled_param(name));
         }
@@ -86,6 +92,7 @@ fn merge_terms(terms: &mut IntentTerms, params: &Params<'_>) -> StripeResult<()>
             terms.setup_future_usage = params.one_of("setup_future_usage", &["off_session", "on_session"])?;
         }
     }
+    terms.allowed_types.merge(params)?;
     merge_card(&mut terms.card, params)?;
     Shipping::change(&mut terms.shipping, params)
 }

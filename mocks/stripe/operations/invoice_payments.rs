@@ -8,13 +8,8 @@ use crate::mocks::stripe::routes::{StripeRoute, Verb::Get, row};
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Get, "/v1/invoice_payments", "invoice_payments.list", ResourceKind::InvoicePayment, &[], PAYMENT_LIST, list).listing(),
+    row(Get, "/v1/invoice_payments", "invoice_payments.list", ResourceKind::InvoicePayment, &[], &[], list).listing(),
     row(Get, "/v1/invoice_payments/{id}", "invoice_payments.retrieve", ResourceKind::InvoicePayment, &[], &[], retrieve),
-];
-
-#[rustfmt::skip]
-const PAYMENT_LIST: &[&str] = &[
-    "created{}#", "ending_before$", "invoice$", "limit#", "payment{}", "starting_after$", "status=canceled|open|paid",
 ];
 
 const RECORD: &str = "payment_record";

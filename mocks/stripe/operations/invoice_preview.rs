@@ -16,22 +16,11 @@ use super::{invoiceitems, subscription_terms as terms, subscription_update, subs
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/invoices/create_preview", "invoices.create_preview", ResourceKind::Invoice, &[], PREVIEW, create_preview),
+    row(Post, "/v1/invoices/create_preview", "invoices.create_preview", ResourceKind::Invoice, &[], &[], create_preview),
 ];
-
-#[rustfmt::skip]
-const PREVIEW: &[&str] = &[
-    "automatic_tax{}", "currency$", "customer$", "customer_account$", "customer_details{}", "discounts[]=", "invoice_items[]",
-    "issuer{}", "on_behalf_of$", "preview_mode=next|recurring", "schedule$", "schedule_details{}", "subscription$",
-    "subscription_details{}",
-];
-
-/// Parameters that are not modelled.
-const NOT_MODELLED: &str = "customer_details on_behalf_of preview_mode schedule schedule_details";
 
 fn create_preview(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled(NOT_MODELLED)?;
     let details = params.nested("subscription_details")?;
     let customer = params.text("customer")?;
     let subscription = match (params.text("subscription")?, customer) {
@@ -83,10 +72,11 @@ fn of_change(
     let mut next = Subscription::clone(before);
     let mut only_changes = false;
     if let Some(details) = details {
-        details.only("billing_mode items proration_behavior proration_date")?;
+        details.only("billing_cycle_anchor billing_mode items proration_behavior proration_date")?;
         let proration = terms::proration(details, before.period, now)?;
         let steps = subscription_update::steps(context, before, details, now)?;
-        let restarts = subscription_update::take(context, before, &mut next, steps, proration, false, now);
+        let anchor_now = terms::anchor(details)? == Some("now");
+        let restarts = subscription_update::take(context, before, &mut next, steps, proration, anchor_now, now);
         only_changes = proration.behavior == "always_invoice" && !restarts;
         if restarts {
             (next.anchor, next.period.end) = (now, now);

@@ -24,39 +24,18 @@ use super::prices::{self, AllowedPriceType};
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/invoiceitems", "invoiceitems.create", ResourceKind::InvoiceItem, &["invoiceitem"], ITEM_CREATE, create),
-    row(Get, "/v1/invoiceitems", "invoiceitems.list", ResourceKind::InvoiceItem, &[], ITEM_LIST, list).listing(),
+    row(Post, "/v1/invoiceitems", "invoiceitems.create", ResourceKind::InvoiceItem, &["invoiceitem"], &[], create),
+    row(Get, "/v1/invoiceitems", "invoiceitems.list", ResourceKind::InvoiceItem, &[], &[], list).listing(),
     row(Get, "/v1/invoiceitems/{id}", "invoiceitems.retrieve", ResourceKind::InvoiceItem, &[], &[], retrieve),
-    row(Post, "/v1/invoiceitems/{id}", "invoiceitems.update", ResourceKind::InvoiceItem, &["invoiceitem_update"], ITEM_UPDATE, update),
+    row(Post, "/v1/invoiceitems/{id}", "invoiceitems.update", ResourceKind::InvoiceItem, &["invoiceitem_update"], &[], update),
     row(Delete, "/v1/invoiceitems/{id}", "invoiceitems.delete", ResourceKind::InvoiceItem, &["invoiceitem_delete"], &[], delete),
 ];
 
-#[rustfmt::skip]
-const ITEM_CREATE: &[&str] = &[
-    "amount#", "currency$", "customer$", "customer_account$", "description$", "discountable?", "discounts[]=", "invoice$",
-    "metadata{}=", "period{}", "price_data{}", "pricing{}", "quantity#", "quantity_decimal$", "subscription$",
-    "tax_behavior=exclusive|inclusive|unspecified", "tax_code$", "tax_rates[]", "unit_amount_decimal$",
-];
-
-#[rustfmt::skip]
-const ITEM_UPDATE: &[&str] = &[
-    "amount#", "description$", "discountable?", "discounts[]=", "metadata{}=", "period{}", "price_data{}", "pricing{}", "quantity#",
-    "quantity_decimal$", "tax_behavior=exclusive|inclusive|unspecified", "tax_code$", "tax_rates[]=", "unit_amount_decimal$",
-];
-
-#[rustfmt::skip]
-const ITEM_LIST: &[&str] = &[
-    "created{}#", "customer$", "customer_account$", "ending_before$", "invoice$", "limit#", "pending?", "starting_after$",
-];
-
-/// Parameters that are not modelled.
-const NOT_MODELLED: &str = "quantity_decimal tax_rates";
 /// The largest amount of an item, positive or negative.
 const LARGEST: i64 = 99_999_999;
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled(NOT_MODELLED)?;
     let draft = match params.text("invoice")? {
         Some(id) => Some(draft_of(context, id)?),
         None => None,
@@ -123,10 +102,10 @@ pub(crate) fn put_previewed(
 ) -> StripeResult<()> {
     let params = context.params.clone();
     for given in params.hashes("invoice_items")? {
-        given.only("\
-            amount currency description discountable discounts invoiceitem metadata period price price_data quantity tax_behavior \
-            tax_code tax_rates unit_amount unit_amount_decimal")?;
-        given.not_modelled("invoiceitem tax_rates")?;
+        given.only(
+            "amount currency description discountable discounts metadata period price price_data quantity \
+             tax_behavior tax_code unit_amount unit_amount_decimal",
+        )?;
         let named = match given.text("currency")? {
             Some(code) => Currency::parse(code, &given.name("currency"))?,
             None => currency,
@@ -157,7 +136,6 @@ pub(crate) fn retrieve(context: &mut Context<'_, '_>) -> StripeResult<OperationR
 
 pub(crate) fn update(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled(NOT_MODELLED)?;
     let before = find_by_path(context)?;
     let draft = editable(context, &before)?;
     let now = schedule::now(context, before.clock.as_ref());

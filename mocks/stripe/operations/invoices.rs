@@ -23,61 +23,25 @@ use super::invoiceitems::put_draft;
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/invoices", "invoices.create", ResourceKind::Invoice, &["invoice"], INVOICE_CREATE, create),
-    row(Get, "/v1/invoices", "invoices.list", ResourceKind::Invoice, &[], INVOICE_LIST, list).listing(),
+    row(Post, "/v1/invoices", "invoices.create", ResourceKind::Invoice, &["invoice"], &[], create),
+    row(Get, "/v1/invoices", "invoices.list", ResourceKind::Invoice, &[], &[], list).listing(),
     row(Get, "/v1/invoices/search", "invoices.search", ResourceKind::Invoice, &[], SEARCH, search::<Invoice>).listing(),
     row(Get, "/v1/invoices/{id}", "invoices.retrieve", ResourceKind::Invoice, &[], &[], retrieve),
-    row(Post, "/v1/invoices/{id}", "invoices.update", ResourceKind::Invoice, &["invoice_update"], INVOICE_UPDATE, update),
+    row(Post, "/v1/invoices/{id}", "invoices.update", ResourceKind::Invoice, &["invoice_update"], &[], update),
     row(Delete, "/v1/invoices/{id}", "invoices.delete", ResourceKind::Invoice, &["invoice_delete"], &[], delete),
-    row(Post, "/v1/invoices/{id}/finalize", "invoices.finalize", ResourceKind::Invoice, &["invoice_finalize"], &["auto_advance?"], finalize),
-    row(Post, "/v1/invoices/{id}/pay", "invoices.pay", ResourceKind::Invoice, &["invoice_pay", "charge"], INVOICE_PAY, pay),
+    row(Post, "/v1/invoices/{id}/finalize", "invoices.finalize", ResourceKind::Invoice, &["invoice_finalize"], &[], finalize),
+    row(Post, "/v1/invoices/{id}/pay", "invoices.pay", ResourceKind::Invoice, &["invoice_pay", "charge"], &[], pay),
     row(Post, "/v1/invoices/{id}/void", "invoices.void", ResourceKind::Invoice, &["invoice_void"], &[], void),
     row(Post, "/v1/invoices/{id}/mark_uncollectible", "invoices.mark_uncollectible", ResourceKind::Invoice,
         &["invoice_mark_uncollectible"], &[], mark_uncollectible),
     row(Post, "/v1/invoices/{id}/send", "invoices.send", ResourceKind::Invoice, &["invoice_send"], &[], send),
-    row(Get, "/v1/invoices/{id}/lines", "invoices.lines", ResourceKind::InvoiceLine, &[],
-        &["ending_before$", "limit#", "starting_after$"], lines).listing(),
+    row(Get, "/v1/invoices/{id}/lines", "invoices.lines", ResourceKind::InvoiceLine, &[], &[], lines).listing(),
 ];
-
-#[rustfmt::skip]
-const INVOICE_CREATE: &[&str] = &[
-    "account_tax_ids[]=", "application_fee_amount#", "auto_advance?", "automatic_tax{}", "automatically_finalizes_at#",
-    "collection_method=charge_automatically|send_invoice", "currency$", "custom_fields[]=", "customer$", "customer_account$",
-    "days_until_due#", "default_payment_method$", "default_source$", "default_tax_rates[]", "description$", "discounts[]=",
-    "due_date#", "effective_at#", "footer$", "from_invoice{}", "issuer{}", "metadata{}=", "number$", "on_behalf_of$",
-    "payment_settings{}", "pending_invoice_items_behavior=exclude|include", "rendering{}", "shipping_cost{}", "shipping_details{}",
-    "statement_descriptor$", "subscription$", "transfer_data{}",
-];
-
-#[rustfmt::skip]
-const INVOICE_UPDATE: &[&str] = &[
-    "account_tax_ids[]=", "application_fee_amount#", "auto_advance?", "automatic_tax{}", "automatically_finalizes_at#",
-    "collection_method=charge_automatically|send_invoice", "custom_fields[]=", "days_until_due#", "default_payment_method$",
-    "default_source$", "default_tax_rates[]=", "description$", "discounts[]=", "due_date#", "effective_at#=", "footer$", "issuer{}",
-    "metadata{}=", "number$", "on_behalf_of$", "payment_settings{}", "rendering{}", "shipping_cost{}=", "shipping_details{}=",
-    "statement_descriptor$", "transfer_data{}=",
-];
-
-#[rustfmt::skip]
-const INVOICE_LIST: &[&str] = &[
-    "collection_method=charge_automatically|send_invoice", "created{}#", "customer$", "customer_account$", "due_date{}#",
-    "ending_before$", "limit#", "starting_after$", "status=draft|open|paid|uncollectible|void", "subscription$",
-];
-
-#[rustfmt::skip]
-const INVOICE_PAY: &[&str] = &[
-    "forgive?", "mandate$", "off_session?", "paid_out_of_band?", "payment_method$", "source$",
-];
-
-/// Parameters that are not modelled.
-const NOT_MODELLED: &str =
-    "application_fee_amount default_tax_rates from_invoice on_behalf_of shipping_cost transfer_data";
 
 pub(super) const METHODS: [&str; 2] = ["charge_automatically", "send_invoice"];
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled(NOT_MODELLED)?;
     let customer = context.customer(params.required("customer")?, "customer")?;
     let now = schedule::now(context, customer.clock.as_ref());
     let subscription = match params.text("subscription")? {
@@ -143,7 +107,6 @@ pub(crate) fn update(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
     /// Parameters that can update a finalized invoice.
     const LATER: [&str; 4] = ["auto_advance", "default_payment_method", "metadata", "expand"];
     let params = context.params.clone();
-    params.not_modelled(NOT_MODELLED)?;
     let before = find_by_path(context)?;
     let now = schedule::now(context, before.clock.as_ref());
     if before.status != InvoiceStatus::Draft

@@ -17,14 +17,13 @@ use super::meters::{MAX_EVENT_NAME, short};
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/billing/meter_events", "billing.meter_events.create", ResourceKind::MeterEvent, &["meter_event"], CREATE, create),
+    row(Post, "/v1/billing/meter_events", "billing.meter_events.create", ResourceKind::MeterEvent, &["meter_event"], &[], create),
     row(Post, "/v1/billing/meter_event_adjustments", "billing.meter_event_adjustments.create", ResourceKind::MeterEventAdjustment,
-        &["meter_event_cancel"], &["cancel{}", "event_name$", "type=cancel"], adjust),
+        &["meter_event_cancel"], &[], adjust),
     row(Post, "/v2/billing/meter_events", "v2.billing.meter_events.create", ResourceKind::MeterEventV2, &["meter_event"], CREATE_V2,
         create_v2),
 ];
 
-const CREATE: &[&str] = &["event_name$", "identifier$", "payload{}", "timestamp#"];
 const CREATE_V2: &[&str] = &["event_name$", "identifier$", "payload{}", "timestamp$"];
 
 /// How long an identifier must be unique.

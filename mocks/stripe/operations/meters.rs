@@ -15,13 +15,10 @@ use crate::mocks::stripe::routes::{
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/billing/meters", "billing.meters.create", ResourceKind::Meter, &["meter"],
-        &["customer_mapping{}", "default_aggregation{}", "display_name$", "event_name$", "event_time_window=day|hour", "value_settings{}"],
-        create),
-    row(Get, "/v1/billing/meters", "billing.meters.list", ResourceKind::Meter, &[],
-        &["ending_before$", "limit#", "starting_after$", "status=active|inactive"], list).listing(),
+    row(Post, "/v1/billing/meters", "billing.meters.create", ResourceKind::Meter, &["meter"], &[], create),
+    row(Get, "/v1/billing/meters", "billing.meters.list", ResourceKind::Meter, &[], &[], list).listing(),
     row(Get, "/v1/billing/meters/{id}", "billing.meters.retrieve", ResourceKind::Meter, &[], &[], retrieve),
-    row(Post, "/v1/billing/meters/{id}", "billing.meters.update", ResourceKind::Meter, &["meter_update"], &["display_name$"], update),
+    row(Post, "/v1/billing/meters/{id}", "billing.meters.update", ResourceKind::Meter, &["meter_update"], &[], update),
     row(Post, "/v1/billing/meters/{id}/deactivate", "billing.meters.deactivate", ResourceKind::Meter, &["meter_deactivate"], &[],
         deactivate),
     row(Post, "/v1/billing/meters/{id}/reactivate", "billing.meters.reactivate", ResourceKind::Meter, &["meter_reactivate"], &[],

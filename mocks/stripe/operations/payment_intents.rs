@@ -23,56 +23,18 @@ use super::intent_terms::{choose_method, merge, types};
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/payment_intents", "payment_intents.create", ResourceKind::PaymentIntent, &["payment_intent", "charge"],
-        INTENT_CREATE, create),
-    row(Get, "/v1/payment_intents", "payment_intents.list", ResourceKind::PaymentIntent, &[],
-        &["created{}#", "customer$", "customer_account$", "ending_before$", "limit#", "starting_after$"], list).listing(),
+    row(Post, "/v1/payment_intents", "payment_intents.create", ResourceKind::PaymentIntent, &["payment_intent", "charge"], &[], create),
+    row(Get, "/v1/payment_intents", "payment_intents.list", ResourceKind::PaymentIntent, &[], &[], list).listing(),
     row(Get, "/v1/payment_intents/search", "payment_intents.search", ResourceKind::PaymentIntent, &[], SEARCH, search::<PaymentIntent>).listing(),
-    row(Get, "/v1/payment_intents/{id}", "payment_intents.retrieve", ResourceKind::PaymentIntent, &[], &["client_secret$"], retrieve)
+    row(Get, "/v1/payment_intents/{id}", "payment_intents.retrieve", ResourceKind::PaymentIntent, &[], &[], retrieve)
         .publishable(),
-    row(Post, "/v1/payment_intents/{id}", "payment_intents.update", ResourceKind::PaymentIntent, &["payment_intent_update"],
-        INTENT_UPDATE, update),
+    row(Post, "/v1/payment_intents/{id}", "payment_intents.update", ResourceKind::PaymentIntent, &["payment_intent_update"], &[], update),
     row(Post, "/v1/payment_intents/{id}/confirm", "payment_intents.confirm", ResourceKind::PaymentIntent, &["payment_intent_confirm", "charge"],
-        INTENT_CONFIRM, confirm).publishable(),
+        &["client_attribution_metadata{}", "client_secret$", "expected_payment_method_type$"], confirm).publishable(),
     row(Post, "/v1/payment_intents/{id}/capture", "payment_intents.capture", ResourceKind::PaymentIntent, &["payment_intent_capture", "charge_capture"],
-        INTENT_CAPTURE, capture),
+        &[], capture),
     row(Post, "/v1/payment_intents/{id}/cancel", "payment_intents.cancel", ResourceKind::PaymentIntent, &["payment_intent_cancel"],
-        &["cancellation_reason=abandoned|duplicate|fraudulent|requested_by_customer"], cancel),
-];
-
-#[rustfmt::skip]
-const INTENT_CREATE: &[&str] = &[
-    "allowed_payment_method_types[]", "amount#", "amount_details{}", "application_fee_amount#", "automatic_payment_methods{}",
-    "capture_method=automatic|automatic_async|manual", "confirm?", "confirmation_method=automatic|manual", "confirmation_token$",
-    "currency$", "customer$", "description$", "error_on_requires_action?", "excluded_payment_method_types[]", "hooks{}", "mandate$", "mandate_data{}=",
-    "metadata{}", "off_session?=one_off|recurring", "on_behalf_of$", "payment_details{}", "payment_method$",
-    "payment_method_configuration$", "payment_method_data{}", "payment_method_options{}", "payment_method_types[]",
-    "radar_options{}", "receipt_email$", "return_url$", "setup_future_usage=off_session|on_session", "shipping{}",
-    "statement_descriptor$", "statement_descriptor_suffix$", "transfer_data{}", "transfer_group$", "use_stripe_sdk?",
-];
-
-#[rustfmt::skip]
-const INTENT_UPDATE: &[&str] = &[
-    "allowed_payment_method_types[]", "amount#", "amount_details{}=", "application_fee_amount#=",
-    "capture_method=automatic|automatic_async|manual", "currency$", "customer$", "description$", "excluded_payment_method_types[]=",
-    "hooks{}", "metadata{}=", "payment_details{}=", "payment_method$", "payment_method_configuration$", "payment_method_data{}",
-    "payment_method_options{}", "payment_method_types[]", "receipt_email$", "setup_future_usage=|off_session|on_session",
-    "shipping{}=", "statement_descriptor$", "statement_descriptor_suffix$", "transfer_data{}", "transfer_group$",
-];
-
-#[rustfmt::skip]
-const INTENT_CONFIRM: &[&str] = &[
-    "allowed_payment_method_types[]", "amount_details{}=", "capture_method=automatic|automatic_async|manual", "client_secret$",
-    "confirmation_token$", "error_on_requires_action?", "excluded_payment_method_types[]=", "hooks{}", "mandate$", "mandate_data{}=",
-    "off_session?=one_off|recurring", "payment_details{}=", "payment_method$", "payment_method_data{}", "payment_method_options{}",
-    "payment_method_types[]", "radar_options{}", "receipt_email$", "return_url$", "setup_future_usage=|off_session|on_session",
-    "shipping{}=", "use_stripe_sdk?",
-];
-
-#[rustfmt::skip]
-const INTENT_CAPTURE: &[&str] = &[
-    "amount_details{}", "amount_to_capture#", "application_fee_amount#", "final_capture?", "hooks{}", "metadata{}=",
-    "payment_details{}=", "statement_descriptor$", "statement_descriptor_suffix$", "transfer_data{}",
+        &[], cancel),
 ];
 
 const OPEN: [Status; 3] = [

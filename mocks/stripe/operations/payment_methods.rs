@@ -16,26 +16,20 @@ use crate::mocks::stripe::routes::{
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/payment_methods", "payment_methods.create", ResourceKind::PaymentMethod, &["payment_method"],
-        &["allow_redisplay=always|limited|unspecified", "billing_details{}", "card{}", "metadata{}", "radar_options{}", TYPE], create).publishable(),
-    row(Get, "/v1/payment_methods", "payment_methods.list", ResourceKind::PaymentMethod, &[],
-        &["allow_redisplay=always|limited|unspecified", "customer$", "ending_before$", "limit#", "starting_after$", TYPE], list).listing(),
+    row(Post, "/v1/payment_methods", "payment_methods.create", ResourceKind::PaymentMethod, &["payment_method"], &[], create).publishable(),
+    row(Get, "/v1/payment_methods", "payment_methods.list", ResourceKind::PaymentMethod, &[], &[], list).listing(),
     row(Get, "/v1/payment_methods/{id}", "payment_methods.retrieve", ResourceKind::PaymentMethod, &[], &[], retrieve),
-    row(Post, "/v1/payment_methods/{id}", "payment_methods.update", ResourceKind::PaymentMethod, &["payment_method_update"],
-        &["allow_redisplay=always|limited|unspecified", "billing_details{}", "card{}", "metadata{}="], update),
+    row(Post, "/v1/payment_methods/{id}", "payment_methods.update", ResourceKind::PaymentMethod, &["payment_method_update"], &[], update),
     row(Post, "/v1/payment_methods/{id}/attach", "payment_methods.attach", ResourceKind::PaymentMethod, &["payment_method_attach"],
-        &["customer$", "customer_account$"], attach),
+        &[], attach),
     row(Post, "/v1/payment_methods/{id}/detach", "payment_methods.detach", ResourceKind::PaymentMethod, &["payment_method_detach"],
         &[], detach),
 ];
 
-/// The types of payment methods. Only cards are modelled.
-pub(crate) const TYPE: &str = "type=\
-    acss_debit|affirm|afterpay_clearpay|alipay|alma|amazon_pay|au_becs_debit|bacs_debit|bancontact|billie|bizum|\
-    blik|boleto|card|cashapp|crypto|custom|customer_balance|eps|fpx|giropay|grabpay|ideal|kakao_pay|klarna|\
-    konbini|kr_card|link|mb_way|mobilepay|multibanco|naver_pay|nz_bank_account|oxxo|p24|pay_by_bank|payco|\
-    paynow|paypal|payto|pix|promptpay|revolut_pay|samsung_pay|satispay|scalapay|sepa_debit|sofort|sunbit|swish|\
-    twint|upi|us_bank_account|wechat_pay|zip";
+/// The members of `payment_method_data`. Those in the second line are the telemetry of Stripe.js, which no SDK lists.
+const METHOD_DATA: &str = "\
+    allow_redisplay billing_details card metadata radar_options type \
+    client_attribution_metadata guid muid pasted_fields payment_user_agent referrer sid time_on_page";
 
 /// The values of `allow_redisplay`.
 pub(crate) const REDISPLAY: [&str; 3] = ["always", "limited", "unspecified"];
@@ -86,9 +80,8 @@ pub(crate) fn read(context: &mut Context<'_, '_>, params: &Params<'_>) -> Stripe
 
 /// Parses `payment_method` or `payment_method_data`. A new payment method is not stored yet.
 pub(crate) fn given(context: &mut Context<'_, '_>, params: &Params<'_>) -> StripeResult<FieldChange<PaymentMethod>> {
-    params.not_modelled("confirmation_token")?;
     if let Some(data) = params.nested("payment_method_data")? {
-        data.only("allow_redisplay billing_details card metadata radar_options type")?;
+        data.only(METHOD_DATA)?;
         let metadata = Metadata::read(&data)?;
         let method = read(context, &data)?;
         return Ok(FieldChange::Set(PaymentMethod { metadata, ..method }));

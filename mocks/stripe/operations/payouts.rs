@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use time::Duration;
 
-use super::balance::{SOURCE_TYPE, source_type};
+use super::balance::source_type;
 use crate::mocks::stripe::accounting;
 use crate::mocks::stripe::context::{Context, OperationResult};
 use crate::mocks::stripe::currency::Currency;
@@ -23,19 +23,12 @@ use crate::store::Tx;
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/payouts", "payouts.create", ResourceKind::Payout, &["payout"], PAYOUT_CREATE, create),
-    row(Get, "/v1/payouts", "payouts.list", ResourceKind::Payout, &[],
-        &["arrival_date{}#", "created{}#", "destination$", "ending_before$", "limit#", "starting_after$", "status$"], list).listing(),
+    row(Post, "/v1/payouts", "payouts.create", ResourceKind::Payout, &["payout"], &[], create),
+    row(Get, "/v1/payouts", "payouts.list", ResourceKind::Payout, &[], &[], list).listing(),
     row(Get, "/v1/payouts/{id}", "payouts.retrieve", ResourceKind::Payout, &[], &[], retrieve),
-    row(Post, "/v1/payouts/{id}", "payouts.update", ResourceKind::Payout, &["payout_update"], &["metadata{}="], update),
+    row(Post, "/v1/payouts/{id}", "payouts.update", ResourceKind::Payout, &["payout_update"], &[], update),
     row(Post, "/v1/payouts/{id}/cancel", "payouts.cancel", ResourceKind::Payout, &["payout_cancel"], &[], cancel),
-    row(Post, "/v1/payouts/{id}/reverse", "payouts.reverse", ResourceKind::Payout, &["payout_reversal"], &["metadata{}"], reverse),
-];
-
-#[rustfmt::skip]
-const PAYOUT_CREATE: &[&str] = &[
-    "amount#", "currency$", "description$", "destination$", "metadata{}", "method=instant|standard", "payout_method$", SOURCE_TYPE,
-    "statement_descriptor$",
+    row(Post, "/v1/payouts/{id}/reverse", "payouts.reverse", ResourceKind::Payout, &["payout_reversal"], &[], reverse),
 ];
 
 /// How long a standard payout is pending.
@@ -46,7 +39,6 @@ const STANDARD: &str = "standard";
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled("payout_method")?;
     let amount = params.amount("amount")?.ok_or_else(|| StripeError::missing("amount"))?;
     let currency = Currency::parse(params.required("currency")?, "currency")?;
     let (mut description, mut statement_descriptor) = (None, None);

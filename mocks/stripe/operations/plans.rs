@@ -18,25 +18,15 @@ use super::prices;
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/plans", "plans.create", ResourceKind::Plan, &["price"], PLAN_CREATE, create),
-    row(Get, "/v1/plans", "plans.list", ResourceKind::Plan, &[],
-        &["active?", "created{}#", "ending_before$", "limit#", "product$", "starting_after$"], list).listing(),
+    row(Post, "/v1/plans", "plans.create", ResourceKind::Plan, &["price"], &[], create),
+    row(Get, "/v1/plans", "plans.list", ResourceKind::Plan, &[], &[], list).listing(),
     row(Get, "/v1/plans/{id}", "plans.retrieve", ResourceKind::Plan, &[], &[], retrieve),
-    row(Post, "/v1/plans/{id}", "plans.update", ResourceKind::Plan, &["price_update"],
-        &["active?", "metadata{}=", "nickname$", "product$", "trial_period_days#"], update),
+    row(Post, "/v1/plans/{id}", "plans.update", ResourceKind::Plan, &["price_update"], &[], update),
     row(Delete, "/v1/plans/{id}", "plans.delete", ResourceKind::Plan, &["price_delete"], &[], delete),
-];
-
-#[rustfmt::skip]
-const PLAN_CREATE: &[&str] = &[
-    "active?", "amount#", "amount_decimal$", "billing_scheme=per_unit|tiered", "currency$", "id$", "interval=day|month|week|year",
-    "interval_count#", "metadata{}=", "meter$", "nickname$", "product{}$", "tiers[]", "tiers_mode=graduated|volume",
-    "transform_usage{}", "trial_period_days#", "usage_type=licensed|metered",
 ];
 
 fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled("amount_decimal meter tiers tiers_mode transform_usage")?;
     let id = context.chosen_or_new_id(&params, ResourceKind::Price, "plan_")?;
     let amount = params
         .natural("amount")?

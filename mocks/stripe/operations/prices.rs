@@ -21,31 +21,11 @@ use super::products;
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/prices", "prices.create", ResourceKind::Price, &["price"], PRICE_CREATE, create),
-    row(Get, "/v1/prices", "prices.list", ResourceKind::Price, &[], PRICE_LIST, list).listing(),
+    row(Post, "/v1/prices", "prices.create", ResourceKind::Price, &["price"], &[], create),
+    row(Get, "/v1/prices", "prices.list", ResourceKind::Price, &[], &[], list).listing(),
     row(Get, "/v1/prices/search", "prices.search", ResourceKind::Price, &[], SEARCH, search::<Price>).listing(),
     row(Get, "/v1/prices/{id}", "prices.retrieve", ResourceKind::Price, &[], &[], retrieve),
-    row(Post, "/v1/prices/{id}", "prices.update", ResourceKind::Price, &["price_update"], PRICE_UPDATE, update),
-];
-
-#[rustfmt::skip]
-const PRICE_CREATE: &[&str] = &[
-    "active?", "billing_scheme=per_unit|tiered", "currency$", "currency_options{}", "custom_unit_amount{}", "lookup_key$",
-    "metadata{}", "nickname$", "product$", "product_data{}", "recurring{}", "tax_behavior=exclusive|inclusive|unspecified",
-    "tiers[]", "tiers_mode=graduated|volume", "transfer_lookup_key?", "transform_quantity{}", "unit_amount#",
-    "unit_amount_decimal$",
-];
-
-#[rustfmt::skip]
-const PRICE_UPDATE: &[&str] = &[
-    "active?", "currency_options{}=", "lookup_key$", "metadata{}=", "nickname$", "tax_behavior=exclusive|inclusive|unspecified",
-    "transfer_lookup_key?",
-];
-
-#[rustfmt::skip]
-const PRICE_LIST: &[&str] = &[
-    "active?", "created{}#", "currency$", "ending_before$", "limit#", "lookup_keys[]", "product$", "recurring{}", "starting_after$",
-    "type=one_time|recurring",
+    row(Post, "/v1/prices/{id}", "prices.update", ResourceKind::Price, &["price_update"], &[], update),
 ];
 
 const METERED: &str = "metered";
@@ -63,7 +43,6 @@ pub(crate) enum AllowedPriceType {
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled("custom_unit_amount tiers tiers_mode")?;
     if params.one_of("billing_scheme", &["per_unit", "tiered"])? == Some("tiered") {
         return Err(params.unmodelled("billing_scheme"));
     }
@@ -149,10 +128,7 @@ fn renews(given: &Params<'_>) -> StripeResult<impl Fn(Recurring) -> bool + use<>
 
 /// Parses `default_price_data`. The caller stores the price.
 pub(crate) fn default_of(context: &mut Context<'_, '_>, product: &Arc<str>, data: &Params<'_>) -> StripeResult<Price> {
-    data.only(
-        "currency currency_options custom_unit_amount metadata recurring tax_behavior unit_amount unit_amount_decimal",
-    )?;
-    data.not_modelled("custom_unit_amount")?;
+    data.only("currency currency_options metadata recurring tax_behavior unit_amount unit_amount_decimal")?;
     let mut price = read(context, data, Arc::clone(product), AllowedPriceType::Both)?;
     price.metadata = Metadata::read(data)?;
     Ok(price)
@@ -251,7 +227,7 @@ fn read(
     let currency = Currency::parse(params.required("currency")?, &params.name("currency"))?;
     let (recurring, trial_days) = match params.nested("recurring")? {
         Some(given) => {
-            given.only("interval interval_count meter trial_period_days usage_type")?;
+            given.only("interval interval_count trial_period_days usage_type")?;
             (Some(recurring(&given)?), given.natural("trial_period_days")?)
         }
         None => (None, None),
@@ -300,7 +276,6 @@ const LARGEST: i64 = 999_999_999_999;
 
 /// Parses a billing interval, which is at most three years.
 pub(crate) fn recurring(given: &Params<'_>) -> StripeResult<Recurring> {
-    given.not_modelled("meter")?;
     if given.one_of("usage_type", &USAGE)? == Some(METERED) {
         return Err(given.unmodelled("usage_type"));
     }

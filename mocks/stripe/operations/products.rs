@@ -18,28 +18,13 @@ use super::prices;
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/products", "products.create", ResourceKind::Product, &["product"], PRODUCT_CREATE, create),
-    row(Get, "/v1/products", "products.list", ResourceKind::Product, &[],
-        &["active?", "created{}#", "ending_before$", "ids[]", "limit#", "shippable?", "starting_after$", "url$"], list).listing(),
+    row(Post, "/v1/products", "products.create", ResourceKind::Product, &["product"], &[], create),
+    row(Get, "/v1/products", "products.list", ResourceKind::Product, &[], &[], list).listing(),
     row(Get, "/v1/products/search", "products.search", ResourceKind::Product, &[], SEARCH, search::<Product>).listing(),
     row(Get, "/v1/products/{id}", "products.retrieve", ResourceKind::Product, &[], &[], retrieve),
-    row(Post, "/v1/products/{id}", "products.update", ResourceKind::Product, &["product_update"], PRODUCT_UPDATE, update),
-    row(Get, "/v1/products/{id}/features", "products.features", ResourceKind::Product, &[],
-        &["ending_before$", "limit#", "starting_after$"], list_features).listing(),
+    row(Post, "/v1/products/{id}", "products.update", ResourceKind::Product, &["product_update"], &[], update),
+    row(Get, "/v1/products/{id}/features", "products.features", ResourceKind::Product, &[], &[], list_features).listing(),
     row(Delete, "/v1/products/{id}", "products.delete", ResourceKind::Product, &["product_delete"], &[], delete),
-];
-
-#[rustfmt::skip]
-const PRODUCT_CREATE: &[&str] = &[
-    "active?", "default_price_data{}", "description$", "id$", "images[]", "marketing_features[]", "metadata{}", "name$",
-    "package_dimensions{}", "shippable?", "statement_descriptor$", "tax_code$", "type=good|service",
-    "unit_label$", "url$",
-];
-
-#[rustfmt::skip]
-const PRODUCT_UPDATE: &[&str] = &[
-    "active?", "default_price$", "description$", "images[]=", "marketing_features[]=", "metadata{}=", "name$",
-    "package_dimensions{}=", "shippable?", "statement_descriptor$", "tax_code$", "unit_label$", "url$",
 ];
 
 /// The largest number of images of a product.

@@ -18,15 +18,10 @@ use crate::mocks::stripe::routes::{
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/promotion_codes", "promotion_codes.create", ResourceKind::PromotionCode, &["promotion_code"],
-        &["active?", "code$", "customer$", "customer_account$", "expires_at#", "max_redemptions#", "metadata{}", "promotion{}", "restrictions{}"],
-        create),
-    row(Get, "/v1/promotion_codes", "promotion_codes.list", ResourceKind::PromotionCode, &[],
-        &["active?", "code$", "coupon$", "created{}#", "customer$", "customer_account$", "ending_before$", "limit#", "starting_after$"],
-        list).listing(),
+    row(Post, "/v1/promotion_codes", "promotion_codes.create", ResourceKind::PromotionCode, &["promotion_code"], &[], create),
+    row(Get, "/v1/promotion_codes", "promotion_codes.list", ResourceKind::PromotionCode, &[], &[], list).listing(),
     row(Get, "/v1/promotion_codes/{id}", "promotion_codes.retrieve", ResourceKind::PromotionCode, &[], &[], retrieve),
-    row(Post, "/v1/promotion_codes/{id}", "promotion_codes.update", ResourceKind::PromotionCode, &["promotion_code_update"],
-        &["active?", "metadata{}=", "restrictions{}"], update),
+    row(Post, "/v1/promotion_codes/{id}", "promotion_codes.update", ResourceKind::PromotionCode, &["promotion_code_update"], &[], update),
 ];
 
 /// The longest code.

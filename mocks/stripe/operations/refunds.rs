@@ -21,10 +21,9 @@ use crate::mocks::stripe::routes::{
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
     row(Post, "/v1/refunds", "refunds.create", ResourceKind::Refund, &["refund"], REFUND_CREATE, create),
-    row(Get, "/v1/refunds", "refunds.list", ResourceKind::Refund, &[],
-        &["charge$", "created{}#", "ending_before$", "limit#", "payment_intent$", "starting_after$"], list).listing(),
+    row(Get, "/v1/refunds", "refunds.list", ResourceKind::Refund, &[], &[], list).listing(),
     row(Get, "/v1/refunds/{id}", "refunds.retrieve", ResourceKind::Refund, &[], &[], retrieve),
-    row(Post, "/v1/refunds/{id}", "refunds.update", ResourceKind::Refund, &["refund_update"], &["metadata{}="], update),
+    row(Post, "/v1/refunds/{id}", "refunds.update", ResourceKind::Refund, &["refund_update"], &[], update),
     row(Post, "/v1/refunds/{id}/cancel", "refunds.cancel", ResourceKind::Refund, &["refund_cancel"], &[], cancel),
     row(Post, "/v1/charges/{id}/refunds", "charge_refunds.create", ResourceKind::Refund, &["refund"], REFUND_CREATE, create_of),
     row(Get, "/v1/charges/{id}/refunds", "charge_refunds.list", ResourceKind::Refund, &[],

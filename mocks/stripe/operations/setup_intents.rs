@@ -9,7 +9,9 @@ use crate::mocks::stripe::declines::Decline;
 use crate::mocks::stripe::error::{StripeError, StripeResult};
 use crate::mocks::stripe::list::{CreatedRange, page};
 use crate::mocks::stripe::metadata::Metadata;
-use crate::mocks::stripe::objects::{Failed, ObjectVersion, PaymentMethod, ResourceKind, Setup, SetupStatus};
+use crate::mocks::stripe::objects::{
+    AllowedTypes, Failed, ObjectVersion, PaymentMethod, ResourceKind, Setup, SetupStatus,
+};
 use crate::mocks::stripe::params::{FieldChange, Params};
 use crate::mocks::stripe::routes::{
     StripeRoute,
@@ -23,38 +25,15 @@ use super::payment_methods::{self, attached, check_owner, check_reusable};
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/setup_intents", "setup_intents.create", ResourceKind::Setup, &["setup_intent"], SETUP_CREATE, create),
-    row(Get, "/v1/setup_intents", "setup_intents.list", ResourceKind::Setup, &[],
-        &["attach_to_self?", "created{}#", "customer$", "customer_account$", "ending_before$", "limit#", "payment_method$", "starting_after$"], list).listing(),
-    row(Get, "/v1/setup_intents/{id}", "setup_intents.retrieve", ResourceKind::Setup, &[], &["client_secret$"], retrieve).publishable(),
-    row(Post, "/v1/setup_intents/{id}", "setup_intents.update", ResourceKind::Setup, &["setup_intent_update"], SETUP_UPDATE, update),
+    row(Post, "/v1/setup_intents", "setup_intents.create", ResourceKind::Setup, &["setup_intent"], &[], create),
+    row(Get, "/v1/setup_intents", "setup_intents.list", ResourceKind::Setup, &[], &[], list).listing(),
+    row(Get, "/v1/setup_intents/{id}", "setup_intents.retrieve", ResourceKind::Setup, &[], &[], retrieve).publishable(),
+    row(Post, "/v1/setup_intents/{id}", "setup_intents.update", ResourceKind::Setup, &["setup_intent_update"], &[], update),
     row(Post, "/v1/setup_intents/{id}/confirm", "setup_intents.confirm", ResourceKind::Setup, &["setup_intent_confirm"],
-        SETUP_CONFIRM, confirm).publishable(),
-    row(Post, "/v1/setup_intents/{id}/cancel", "setup_intents.cancel", ResourceKind::Setup, &["setup_intent_cancel"],
-        &["cancellation_reason=abandoned|duplicate|requested_by_customer"], cancel),
+        &["client_attribution_metadata{}", "client_secret$", "expected_payment_method_type$"], confirm).publishable(),
+    row(Post, "/v1/setup_intents/{id}/cancel", "setup_intents.cancel", ResourceKind::Setup, &["setup_intent_cancel"], &[], cancel),
     row(Post, "/v1/setup_intents/{id}/verify_microdeposits", "setup_intents.verify_microdeposits", ResourceKind::Setup, &[],
-        &["amounts[]", "client_secret$", "descriptor_code$"], verify_microdeposits).publishable(),
-];
-
-#[rustfmt::skip]
-const SETUP_CREATE: &[&str] = &[
-    "allowed_payment_method_types[]", "attach_to_self?", "automatic_payment_methods{}", "confirm?", "confirmation_token$", "customer$",
-    "customer_account$", "description$", "excluded_payment_method_types[]", "flow_directions[]", "mandate_data{}=", "metadata{}",
-    "on_behalf_of$", "payment_method$", "payment_method_configuration$", "payment_method_data{}", "payment_method_options{}",
-    "payment_method_types[]", "return_url$", "single_use{}", "usage=off_session|on_session", "use_stripe_sdk?",
-];
-
-#[rustfmt::skip]
-const SETUP_UPDATE: &[&str] = &[
-    "allowed_payment_method_types[]=", "attach_to_self?", "customer$", "customer_account$", "description$",
-    "excluded_payment_method_types[]=", "flow_directions[]", "metadata{}=", "payment_method$", "payment_method_configuration$",
-    "payment_method_data{}", "payment_method_options{}", "payment_method_types[]",
-];
-
-#[rustfmt::skip]
-const SETUP_CONFIRM: &[&str] = &[
-    "allowed_payment_method_types[]", "client_secret$", "confirmation_token$", "mandate_data{}=", "payment_method$", "payment_method_data{}",
-    "payment_method_options{}", "return_url$", "use_stripe_sdk?",
+        &["client_secret$"], verify_microdeposits).publishable(),
 ];
 
 const OPEN: [SetupStatus; 3] = [
@@ -75,6 +54,7 @@ pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
         description: None,
         return_url: None,
         types: types(&params)?,
+        allowed_types: AllowedTypes::default(),
         failed: None,
         cancellation: None,
         page: None,
@@ -288,10 +268,7 @@ fn take(
 /// Merges the parameters that create, update and confirm share. Returns the payment method if it is not stored yet.
 fn merge(context: &mut Context<'_, '_>, setup: &mut Setup, params: &Params<'_>) -> StripeResult<Option<PaymentMethod>> {
     check_types(params)?;
-    if params.has("single_use") {
-        let message = "Mandates for a single use are not modelled here: leave `single_use` out.";
-        return Err(StripeError::invalid(message).unmodelled_param("single_use"));
-    }
+    setup.allowed_types.merge(params)?;
     if let Some(id) = params.text("customer")? {
         setup.customer = Some(Arc::clone(&context.customer(id, "customer")?.id));
     }

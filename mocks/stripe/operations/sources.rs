@@ -16,17 +16,9 @@ use crate::mocks::stripe::routes::{
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/sources", "sources.create", ResourceKind::Source, &["source"], CREATE, create).publishable(),
-    row(Get, "/v1/sources/{id}", "sources.retrieve", ResourceKind::Source, &[], &["client_secret$"], retrieve).publishable(),
-    row(Post, "/v1/sources/{id}", "sources.update", ResourceKind::Source, &["source_update"],
-        &["amount#", "mandate{}", "metadata{}=", "owner{}", "source_order{}"], update),
-];
-
-#[rustfmt::skip]
-const CREATE: &[&str] = &[
-    "amount#", "currency$", "customer$", "flow=code_verification|none|receiver|redirect", "mandate{}", "metadata{}",
-    "original_source$", "owner{}", "receiver{}", "redirect{}", "source_order{}", "statement_descriptor$", "token$", "type$",
-    "usage=reusable|single_use",
+    row(Post, "/v1/sources", "sources.create", ResourceKind::Source, &["source"], &[], create).publishable(),
+    row(Get, "/v1/sources/{id}", "sources.retrieve", ResourceKind::Source, &[], &[], retrieve).publishable(),
+    row(Post, "/v1/sources/{id}", "sources.update", ResourceKind::Source, &["source_update"], &[], update),
 ];
 
 /// The types that are modelled.
@@ -35,7 +27,6 @@ const FLOWS: [&str; 4] = ["code_verification", "none", "receiver", "redirect"];
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled("customer mandate original_source source_order")?;
     params.required("type")?;
     let kind = params.one_of("type", &TYPES)?;
     params.one_of("flow", &FLOWS)?;
@@ -116,7 +107,6 @@ fn retrieve(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
 
 fn update(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled("mandate source_order")?;
     let mut source = SourceObject::clone(&*context.find_by_path::<SourceObject>(ResourceKind::Source, "source")?);
     source.metadata.merge(&params)?;
     if let Some(amount) = params.amount("amount")? {

@@ -19,38 +19,13 @@ use super::subscription_update::{self as changes, ItemChange};
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
     row(Post, "/v1/subscription_items", "subscription_items.create", ResourceKind::SubscriptionItem, &["subscription_item", "charge"],
-        ITEM_CREATE, create),
-    row(Get, "/v1/subscription_items", "subscription_items.list", ResourceKind::SubscriptionItem, &[], ITEM_LIST, list).listing(),
+        &[], create),
+    row(Get, "/v1/subscription_items", "subscription_items.list", ResourceKind::SubscriptionItem, &[], &[], list).listing(),
     row(Get, "/v1/subscription_items/{id}", "subscription_items.retrieve", ResourceKind::SubscriptionItem, &[], &[], retrieve),
     row(Post, "/v1/subscription_items/{id}", "subscription_items.update", ResourceKind::SubscriptionItem,
-        &["subscription_item_update", "charge"], ITEM_UPDATE, update),
+        &["subscription_item_update", "charge"], &[], update),
     row(Delete, "/v1/subscription_items/{id}", "subscription_items.delete", ResourceKind::SubscriptionItem,
-        &["subscription_item_delete"], ITEM_DELETE, delete),
-];
-
-#[rustfmt::skip]
-const ITEM_CREATE: &[&str] = &[
-    "billing_thresholds{}=", "discounts[]=", "metadata{}",
-    "payment_behavior=allow_incomplete|error_if_incomplete|pending_if_incomplete|default_incomplete", "plan$", "price$",
-    "price_data{}", "proration_behavior=always_invoice|create_prorations|none", "proration_date#", "quantity#", "subscription$", "tax_rates[]=",
-];
-
-#[rustfmt::skip]
-const ITEM_UPDATE: &[&str] = &[
-    "billing_thresholds{}=", "discounts[]=", "metadata{}=", "off_session?",
-    "payment_behavior=allow_incomplete|error_if_incomplete|pending_if_incomplete|default_incomplete", "plan$", "price$",
-    "price_data{}", "proration_behavior=always_invoice|create_prorations|none", "proration_date#", "quantity#", "tax_rates[]=",
-];
-
-#[rustfmt::skip]
-const ITEM_DELETE: &[&str] = &[
-    "clear_usage?", "payment_behavior=allow_incomplete|error_if_incomplete|pending_if_incomplete|default_incomplete",
-    "proration_behavior=always_invoice|create_prorations|none", "proration_date#",
-];
-
-#[rustfmt::skip]
-const ITEM_LIST: &[&str] = &[
-    "ending_before$", "limit#", "starting_after$", "subscription$",
+        &["subscription_item_delete"], &[], delete),
 ];
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {

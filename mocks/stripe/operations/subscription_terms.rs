@@ -66,6 +66,22 @@ pub(crate) fn behavior(params: &Params<'_>) -> StripeResult<PaymentBehavior> {
     }
 }
 
+/// Parses the `billing_cycle_anchor` of an existing subscription: a word, which endive moved to `billing_cycle_anchor[type]`.
+pub(crate) fn anchor(params: &Params<'_>) -> StripeResult<Option<&'static str>> {
+    const NAME: &str = "billing_cycle_anchor";
+    const WORDS: [&str; 2] = ["now", "unchanged"];
+    match params.nested(NAME) {
+        Ok(Some(given)) => {
+            given.only("type")?;
+            given.required("type")?;
+            given.one_of("type", &WORDS)
+        }
+        // A preview may name a time.
+        _ if matches!(params.integer(NAME), Ok(Some(_))) => Err(params.unmodelled(NAME)),
+        _ => params.one_of(NAME, &WORDS),
+    }
+}
+
 /// How a change within a period is billed.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Proration {
@@ -111,7 +127,7 @@ pub(crate) fn new_items(context: &mut Context<'_, '_>, params: &Params<'_>, now:
     }
     let mut items: Vec<NewItem> = Vec::with_capacity(given.len());
     for given in given {
-        given.only("billing_thresholds discounts metadata plan price price_data quantity tax_rates")?;
+        given.only("discounts metadata plan price price_data quantity")?;
         let item = new_item(context, &given, now)?;
         check_compatible(
             &items.iter().map(|item| &*item.price).collect::<Vec<_>>(),
@@ -125,7 +141,6 @@ pub(crate) fn new_items(context: &mut Context<'_, '_>, params: &Params<'_>, now:
 
 /// Parses a new item.
 pub(crate) fn new_item(context: &mut Context<'_, '_>, given: &Params<'_>, now: i64) -> StripeResult<NewItem> {
-    given.not_modelled("billing_thresholds tax_rates")?;
     let metadata = Metadata::read(given)?;
     let price = prices::chosen(context, given, AllowedPriceType::Recurring)?;
     let quantity = prices::quantity(given, &price, 1)?;
@@ -380,8 +395,7 @@ pub(crate) fn extra(
 ) -> StripeResult<Vec<ExtraInvoiceItem>> {
     let mut extra = Vec::new();
     for given in params.hashes("add_invoice_items")? {
-        given.only("discountable discounts metadata period price price_data quantity tax_rates")?;
-        given.not_modelled("discounts period tax_rates")?;
+        given.only("discountable metadata price price_data quantity")?;
         let price = prices::chosen(context, &given, AllowedPriceType::OneTime)?;
         if price.currency != currency {
             let message = format!(

@@ -17,11 +17,6 @@ use super::subscription_pending_items as waiting;
 use super::subscription_terms::{self as terms, MOST_ITEMS, NewItem, PaymentBehavior, Proration};
 use super::subscriptions::{find_by_path, put_item};
 
-/// Parameters that are not modelled.
-const NOT_MODELLED: &str = "\
-    application_fee_percent billing_schedules billing_thresholds default_tax_rates on_behalf_of pending_invoice_item_interval \
-    transfer_data trial_from_plan";
-
 /// The change of an item.
 pub(crate) enum ItemChange {
     Add(NewItem),
@@ -58,9 +53,8 @@ impl ItemChange {
 
 pub(crate) fn update(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled(NOT_MODELLED)?;
     let behavior = terms::behavior(&params)?;
-    let anchor_now = params.one_of("billing_cycle_anchor", &["now", "unchanged"])? == Some("now");
+    let anchor_now = terms::anchor(&params)? == Some("now");
     let before = find_by_path(context)?;
     check_living(&before, &params)?;
     let now = schedule::now(context, before.clock.as_ref());
@@ -196,7 +190,10 @@ pub(crate) fn steps(
             "billing_thresholds clear_usage deleted discounts id metadata plan price price_data quantity tax_rates",
         )?;
         steps.push(match given.text("id")? {
-            None => ItemChange::Add(terms::new_item(context, &given, now)?),
+            None => {
+                given.not_modelled("billing_thresholds tax_rates")?;
+                ItemChange::Add(terms::new_item(context, &given, now)?)
+            }
             Some(id) => {
                 let found = context
                     .tx

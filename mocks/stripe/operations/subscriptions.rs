@@ -26,55 +26,20 @@ use super::subscription_update;
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/subscriptions", "subscriptions.create", ResourceKind::Subscription, &["subscription", "charge"],
-        SUBSCRIPTION_CREATE, create),
-    row(Get, "/v1/subscriptions", "subscriptions.list", ResourceKind::Subscription, &[], SUBSCRIPTION_LIST, list).listing(),
+    row(Post, "/v1/subscriptions", "subscriptions.create", ResourceKind::Subscription, &["subscription", "charge"], &[BEHAVIOR], create),
+    row(Get, "/v1/subscriptions", "subscriptions.list", ResourceKind::Subscription, &[], &[STATUS], list).listing(),
     row(Get, "/v1/subscriptions/search", "subscriptions.search", ResourceKind::Subscription, &[], SEARCH, search::<Subscription>).listing(),
     row(Get, "/v1/subscriptions/{id}", "subscriptions.retrieve", ResourceKind::Subscription, &[], &[], retrieve),
     row(Post, "/v1/subscriptions/{id}", "subscriptions.update", ResourceKind::Subscription, &["subscription_update", "charge"],
-        SUBSCRIPTION_UPDATE, subscription_update::update),
-    row(Delete, "/v1/subscriptions/{id}", "subscriptions.cancel", ResourceKind::Subscription, &["subscription_cancel"],
-        &["cancellation_details{}", "invoice_now?", "prorate?"], cancel),
+        &[BEHAVIOR], subscription_update::update),
+    row(Delete, "/v1/subscriptions/{id}", "subscriptions.cancel", ResourceKind::Subscription, &["subscription_cancel"], &[], cancel),
     row(Post, "/v1/subscriptions/{id}/resume", "subscriptions.resume", ResourceKind::Subscription, &["subscription_resume", "charge"],
-        &["billing_cycle_anchor=now|unchanged", "proration_behavior=always_invoice|create_prorations|none", "proration_date#"], resume),
+        &[], resume),
 ];
 
-#[rustfmt::skip]
-const SUBSCRIPTION_CREATE: &[&str] = &[
-    "add_invoice_items[]", "application_fee_percent%=", "automatic_tax{}", "backdate_start_date#", "billing_cycle_anchor#",
-    "billing_cycle_anchor_config{}", "billing_mode{}", "billing_schedules[]", "billing_thresholds{}=",
-    "cancel_at#=max_billed_until|max_period_end|min_period_end", "cancel_at_period_end?",
-    "collection_method=charge_automatically|send_invoice", "currency$", "customer$", "customer_account$", "days_until_due#",
-    "default_payment_method$", "default_source$", "default_tax_rates[]=", "description$", "discounts[]=", "invoice_settings{}",
-    "items[]", "metadata{}=", "off_session?", "on_behalf_of$",
-    "payment_behavior=allow_incomplete|error_if_incomplete|pending_if_incomplete|default_incomplete", "payment_settings{}",
-    "pending_invoice_item_interval{}=", "proration_behavior=always_invoice|create_prorations|none", "transfer_data{}",
-    "trial_end#=now", "trial_from_plan?", "trial_period_days#", "trial_settings{}",
-];
-
-#[rustfmt::skip]
-const SUBSCRIPTION_UPDATE: &[&str] = &[
-    "add_invoice_items[]", "application_fee_percent%=", "automatic_tax{}", "billing_cycle_anchor=now|unchanged",
-    "billing_schedules[]=", "billing_thresholds{}=", "cancel_at#=|max_billed_until|max_period_end|min_period_end",
-    "cancel_at_period_end?", "cancellation_details{}", "collection_method=charge_automatically|send_invoice", "days_until_due#",
-    "default_payment_method$", "default_source$", "default_tax_rates[]=", "description$", "discounts[]=", "invoice_settings{}",
-    "items[]", "metadata{}=", "off_session?", "on_behalf_of$", "pause_collection{}=",
-    "payment_behavior=allow_incomplete|error_if_incomplete|pending_if_incomplete|default_incomplete", "payment_settings{}",
-    "pending_invoice_item_interval{}=", "proration_behavior=always_invoice|create_prorations|none", "proration_date#",
-    "transfer_data{}=", "trial_end#=now", "trial_from_plan?", "trial_settings{}",
-];
-
-#[rustfmt::skip]
-const SUBSCRIPTION_LIST: &[&str] = &[
-    "automatic_tax{}", "collection_method=charge_automatically|send_invoice", "created{}#", "current_period_end{}#",
-    "current_period_start{}#", "customer$", "customer_account$", "ending_before$", "limit#", "price$", "starting_after$",
-    "status=active|past_due|unpaid|canceled|incomplete|incomplete_expired|trialing|paused|all|ended", "test_clock$",
-];
-
-/// Parameters that are not modelled.
-const NOT_MODELLED: &str = "\
-    application_fee_percent backdate_start_date billing_cycle_anchor billing_cycle_anchor_config billing_schedules \
-    billing_thresholds default_tax_rates on_behalf_of pending_invoice_item_interval transfer_data";
+// Stripe's errors list these words in an order that its SDKs do not keep.
+const BEHAVIOR: &str = "payment_behavior=allow_incomplete|error_if_incomplete|pending_if_incomplete|default_incomplete";
+const STATUS: &str = "status=active|past_due|unpaid|canceled|incomplete|incomplete_expired|trialing|paused|all|ended";
 
 /// The parsed parameters of a new subscription.
 pub(crate) struct NewSubscription {
@@ -93,7 +58,6 @@ const NEEDS_CUSTOMER: &str = "Payment for this subscription requires additional 
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled(NOT_MODELLED)?;
     if params.text("payment_behavior")? == Some("pending_if_incomplete") {
         let message =
             "Setting `payment_behavior` to `pending_if_incomplete` has no effect when creating a subscription.";
@@ -358,7 +322,7 @@ pub(crate) fn cancel(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
 /// Resumes a subscription that was paused at the end of its trial. A new period begins now.
 pub(crate) fn resume(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    if params.one_of("billing_cycle_anchor", &["now", "unchanged"])? == Some("unchanged") {
+    if terms::anchor(&params)? == Some("unchanged") {
         return Err(params.unmodelled("billing_cycle_anchor"));
     }
     let before = running(context)?;
@@ -401,7 +365,6 @@ pub(crate) fn list(context: &mut Context<'_, '_>) -> StripeResult<OperationResul
         "unpaid",
     ];
     let params = &context.params;
-    params.not_modelled("automatic_tax")?;
     let created = CreatedRange::read(params)?;
     let ends = CreatedRange::read_as(params, "current_period_end")?;
     let starts = CreatedRange::read_as(params, "current_period_start")?;

@@ -15,13 +15,10 @@ use crate::mocks::stripe::routes::{
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/test_helpers/test_clocks", "test_clocks.create", ResourceKind::TestClock, &["test_clock"],
-        &["customer$", "frozen_time#", "name$"], create),
-    row(Get, "/v1/test_helpers/test_clocks", "test_clocks.list", ResourceKind::TestClock, &[],
-        &["ending_before$", "limit#", "starting_after$"], list).listing(),
+    row(Post, "/v1/test_helpers/test_clocks", "test_clocks.create", ResourceKind::TestClock, &["test_clock"], &[], create),
+    row(Get, "/v1/test_helpers/test_clocks", "test_clocks.list", ResourceKind::TestClock, &[], &[], list).listing(),
     row(Get, "/v1/test_helpers/test_clocks/{id}", "test_clocks.retrieve", ResourceKind::TestClock, &[], &[], retrieve),
-    row(Post, "/v1/test_helpers/test_clocks/{id}/advance", "test_clocks.advance", ResourceKind::TestClock, ADVANCE_EFFECTS,
-        &["frozen_time#"], advance),
+    row(Post, "/v1/test_helpers/test_clocks/{id}/advance", "test_clocks.advance", ResourceKind::TestClock, ADVANCE_EFFECTS, &[], advance),
     row(Delete, "/v1/test_helpers/test_clocks/{id}", "test_clocks.delete", ResourceKind::TestClock, &["test_clock_delete"], &[], delete),
 ];
 
@@ -48,7 +45,6 @@ const MAX_NAME: usize = 300;
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    params.not_modelled("customer")?;
     let name = params.text("name")?;
     if name.is_some_and(|name| name.chars().count() > MAX_NAME) {
         return Err(

@@ -12,23 +12,12 @@ use crate::mocks::stripe::routes::{
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/tokens", "tokens.create", ResourceKind::Token, &["token"], TOKEN_CREATE, create).publishable(),
+    row(Post, "/v1/tokens", "tokens.create", ResourceKind::Token, &["token"], &[], create).publishable(),
     row(Get, "/v1/tokens/{id}", "tokens.retrieve", ResourceKind::Token, &[], &[], retrieve),
-];
-
-const TOKEN_CREATE: &[&str] = &[
-    "account{}",
-    "bank_account{}",
-    "card{}$",
-    "customer$",
-    "cvc_update{}",
-    "person{}",
-    "pii{}",
 ];
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = &context.params;
-    params.not_modelled("account bank_account customer cvc_update person pii")?;
     if let Ok(Some(id)) = params.text("card") {
         let id: String = id.chars().take(200).collect();
         let message = format!("Making a token of a card that a customer keeps ({id}) is not modelled here.");

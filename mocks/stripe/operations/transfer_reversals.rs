@@ -19,13 +19,10 @@ const KIND: ResourceKind = ResourceKind::TransferReversal;
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/transfers/{id}/reversals", "transfer_reversals.create", KIND, &["transfer_reversal"],
-        &["amount#", "description$", "metadata{}=", "refund_application_fee?"], create),
-    row(Get, "/v1/transfers/{id}/reversals", "transfer_reversals.list", KIND, &[],
-        &["ending_before$", "limit#", "starting_after$"], list).listing(),
+    row(Post, "/v1/transfers/{id}/reversals", "transfer_reversals.create", KIND, &["transfer_reversal"], &[], create),
+    row(Get, "/v1/transfers/{id}/reversals", "transfer_reversals.list", KIND, &[], &[], list).listing(),
     row(Get, "/v1/transfers/{parent}/reversals/{id}", "transfer_reversals.retrieve", KIND, &[], &[], retrieve),
-    row(Post, "/v1/transfers/{parent}/reversals/{id}", "transfer_reversals.update", KIND, &["transfer_reversal_update"],
-        &["metadata{}="], update),
+    row(Post, "/v1/transfers/{parent}/reversals/{id}", "transfer_reversals.update", KIND, &["transfer_reversal_update"], &[], update),
 ];
 
 fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::balance::{SOURCE_TYPE, source_type};
+use super::balance::source_type;
 use crate::mocks::stripe::context::{Context, OperationResult, missing};
 use crate::mocks::stripe::currency::Currency;
 use crate::mocks::stripe::error::{StripeError, StripeResult};
@@ -19,17 +19,10 @@ use crate::store::Tx;
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
-    row(Post, "/v1/transfers", "transfers.create", ResourceKind::Transfer, &["transfer"], TRANSFER_CREATE, create),
-    row(Get, "/v1/transfers", "transfers.list", ResourceKind::Transfer, &[],
-        &["created{}#", "destination$", "ending_before$", "limit#", "starting_after$", "transfer_group$"], list).listing(),
+    row(Post, "/v1/transfers", "transfers.create", ResourceKind::Transfer, &["transfer"], &[], create),
+    row(Get, "/v1/transfers", "transfers.list", ResourceKind::Transfer, &[], &[], list).listing(),
     row(Get, "/v1/transfers/{id}", "transfers.retrieve", ResourceKind::Transfer, &[], &[], retrieve),
-    row(Post, "/v1/transfers/{id}", "transfers.update", ResourceKind::Transfer, &["transfer_update"],
-        &["description$", "metadata{}="], update),
-];
-
-#[rustfmt::skip]
-const TRANSFER_CREATE: &[&str] = &[
-    "amount#", "currency$", "description$", "destination$", "metadata{}", "source_transaction$", SOURCE_TYPE, "transfer_group$",
+    row(Post, "/v1/transfers/{id}", "transfers.update", ResourceKind::Transfer, &["transfer_update"], &[], update),
 ];
 
 const SOURCE: &str = "source_transaction";

@@ -19,12 +19,11 @@ use crate::mocks::stripe::webhooks::{self, types};
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
     row(Post, "/v1/webhook_endpoints", "webhook_endpoints.create", ResourceKind::WebhookEndpoint, &["webhook_endpoint"],
-        &["api_version$", "connect?", "description$", "enabled_events[]", "metadata{}=", "url$"], create),
-    row(Get, "/v1/webhook_endpoints", "webhook_endpoints.list", ResourceKind::WebhookEndpoint, &[],
-        &["ending_before$", "limit#", "starting_after$"], list).listing(),
+        &["api_version$"], create),
+    row(Get, "/v1/webhook_endpoints", "webhook_endpoints.list", ResourceKind::WebhookEndpoint, &[], &[], list).listing(),
     row(Get, "/v1/webhook_endpoints/{id}", "webhook_endpoints.retrieve", ResourceKind::WebhookEndpoint, &[], &[], retrieve),
     row(Post, "/v1/webhook_endpoints/{id}", "webhook_endpoints.update", ResourceKind::WebhookEndpoint, &["webhook_endpoint_update"],
-        &["description$", "disabled?", "enabled_events[]", "metadata{}=", "url$"], update),
+        &[], update),
     row(Delete, "/v1/webhook_endpoints/{id}", "webhook_endpoints.delete", ResourceKind::WebhookEndpoint, &["webhook_endpoint_delete"], &[], delete),
 ];
 

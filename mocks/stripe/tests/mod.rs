@@ -18,6 +18,7 @@ mod lists;
 mod meters;
 mod money;
 mod objects;
+mod parameters;
 mod payouts;
 mod prorations;
 mod refunds;
@@ -28,6 +29,7 @@ mod subscriptions;
 mod sums;
 mod table;
 mod transfers;
+mod trigger;
 mod unmodelled;
 
 use std::collections::BTreeMap;

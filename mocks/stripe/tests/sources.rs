@@ -105,7 +105,7 @@ fn cards_are_shown_changed_and_charged() {
     );
     assert_eq!(changed.at("/metadata"), &json!({"b": "2"}));
     assert_eq!(last_events(&shop, 1), ["customer.source.updated"]);
-    assert_eq!(shop.post(&one, "owner[name]=N").refusal().2, "parameter_unknown");
+    assert_eq!(shop.post(&one, "owner[name]=N").unmodelled, ["the parameter `owner`"]);
     let form = format!(
         "amount=900&currency=usd&customer={customer}&source={}",
         card.text("/id")

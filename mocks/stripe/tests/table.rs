@@ -7,7 +7,7 @@ use super::transfers::TRANSFER;
 use super::{CHARGE, TestProvider, TestResponse};
 use crate::attempt::{OperationKind, Provider as _};
 use crate::mocks::stripe::parameter::Parameter;
-use crate::mocks::stripe::routes::rows;
+use crate::mocks::stripe::routes::{parameters, rows};
 use crate::mocks::stripe::{Stripe, due};
 
 const MANUAL: &str = include_str!("../../../docs/stripe.md");
@@ -183,6 +183,14 @@ fn accepted(shop: &TestProvider, operation: &str) -> Vec<TestResponse> {
             shop.post(&format!("{path}/deactivate"), "");
             shop.post(&format!("{path}/reactivate"), "")
         }
+        "events.retry" => {
+            shop.made("/v1/webhook_endpoints", ENDPOINT);
+            charge();
+            shop.post(
+                &format!("/v1/events/{}/retry", shop.get("/v1/events").text("/data/0/id")),
+                "",
+            )
+        }
         "billing.meter_events.create" => shop.post("/v1/billing/meter_events", USAGE),
         "billing.meter_event_adjustments.create" => {
             shop.post("/v1/billing/meter_events", &format!("{USAGE}&identifier=i"));
@@ -239,9 +247,10 @@ fn names_are_unique_and_reads_declare_nothing() {
 #[test]
 fn every_parameter_has_its_kind() {
     for route in rows() {
+        let typed = parameters(route.name);
         for text in route.params() {
-            let parameter = Parameter::read(text);
-            assert!(parameter.is_limited(), "{}: `{text}` may be anything", route.name);
+            let found = typed.iter().filter(|name| **name == Parameter::read(text).name);
+            assert_eq!(found.count(), 1, "{}: `{text}` has no type, or two", route.name);
         }
     }
 }

@@ -19,7 +19,7 @@ fn a_filter_of_stripe_that_is_ignored_or_rejected_is_marked() {
     for (path, status, what) in [
         ("invoices?customer_account=acct_1", 200, "`customer_account`"),
         ("setup_intents?attach_to_self=true", 200, "`attach_to_self`"),
-        ("payment_methods?customer_account=acct_1", 400, "`customer_account`"),
+        ("payment_methods?customer_account=acct_1", 200, "`customer_account`"),
         ("products?type=good", 400, "`type`"),
         ("subscriptions?plan=p", 400, "`plan`"),
         ("subscriptions?automatic_tax[enabled]=true", 400, "`automatic_tax`"),
