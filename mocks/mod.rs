@@ -86,6 +86,8 @@ pub struct Mocks {
     any_host_models: AnyHostModels,
     /// The mail sink.
     pub smtp: Arc<smtp::MailSink>,
+    /// The Stripe provider, for what the admin API asks of it.
+    pub(crate) stripe: Arc<stripe::Stripe>,
     /// The sender of Stripe's webhooks.
     pub stripe_webhooks: Arc<stripe::StripeWebhooks>,
     /// The origins whose pages may call them from a browser.
@@ -120,6 +122,7 @@ impl Mocks {
             stand_ins: settings.stand_in.then(|| StandIns::new(ledger.clone())),
             any_host_models: AnyHostModels::default(),
             smtp: Arc::new(smtp::MailSink::new(ledger.clone())),
+            stripe: Arc::new(stripe::Stripe::new(&settings.declared, settings.webhook_hosts.clone())),
             stripe_webhooks: Arc::default(),
             origins: AllowedOrigins::default(),
             tunnel_delay: Duration::ZERO,

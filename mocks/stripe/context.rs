@@ -51,6 +51,8 @@ pub(crate) enum CallOrigin {
     Schedule,
     /// A seeded object. It creates no event.
     Seed,
+    /// A trigger. It plans the deliveries of its events itself.
+    Trigger,
 }
 
 /// The result of an operation, before objects are expanded.

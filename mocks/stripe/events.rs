@@ -19,11 +19,14 @@ pub(crate) fn create(
 ) {
     let request = match origin {
         CallOrigin::Request(request) => Some(request.clone()),
-        CallOrigin::Schedule => None,
+        CallOrigin::Schedule | CallOrigin::Trigger => None,
         CallOrigin::Seed => return,
     };
     let id = tx.new_id("evt_");
-    let pending = delivery::plan(tx, &id, kind);
+    let pending = match origin {
+        CallOrigin::Trigger => 0,
+        _ => delivery::plan(tx, &id, kind),
+    };
     let event = Event {
         id,
         created: tx.now().unix_timestamp(),

@@ -25,6 +25,7 @@ mod schemas;
 mod search_lag;
 mod seed;
 mod stats;
+mod stripe;
 
 use std::any::Any;
 use std::sync::{Arc, OnceLock};

@@ -8,7 +8,7 @@ use super::openapi::Type::{self, *};
 use super::schemas::*;
 use super::{
     AdminContext, about, clock, deliver, drills, events, expect, faults, holds, hooks, mail, metrics, model_sessions,
-    objects, openapi, proxy_ports, relays, reset, search_lag, stats,
+    objects, openapi, proxy_ports, relays, reset, search_lag, stats, stripe,
 };
 
 /// One call of the admin API: its handler, and what the OpenAPI document says of it.
@@ -258,6 +258,17 @@ pub(super) fn routes() -> Vec<Route> {
             .json(S::OK, FIELDS)
             .json(S::CREATED, FIELDS)
             .errors(&[S::SERVICE_UNAVAILABLE]),
+        post("/_stripe/trigger", stripe::trigger)
+            .about("Creates the objects behind one of Stripe's events, and delivers their events")
+            .query(IN_SCOPE)
+            .body(STRIPE_TRIGGER)
+            .json(S::CREATED, TRIGGERED_EVENT)
+            .errors(&[S::SERVICE_UNAVAILABLE]),
+        post("/_stripe/events/{id}/retry", stripe::retry)
+            .about("Sends one of Stripe's events again, to all endpoints that want it")
+            .query(IN_SCOPE)
+            .json(S::OK, RESENT_EVENT)
+            .errors(&[S::NOT_FOUND, S::SERVICE_UNAVAILABLE]),
         get("/_relays", relays::list)
             .about("Lists the relays")
             .json(S::OK, RELAYS),

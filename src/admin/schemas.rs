@@ -167,7 +167,7 @@ pub(super) const DRILL: Type = object!("Drill" {
         remarks: List(&object! { label: Text, text: Text }),
         findings: List(&object! {
             verdict: VERDICT, category: Text, calls: List(&Count), title: Text, why: Text, fix: Text, assume: OrNull(&Text),
-            scenarios: TEXTS, repeat: Text, history: TEXTS,
+            scenarios: TEXTS, repeat: Text, history: TEXTS, names: TEXTS, accepted: Flag,
         }),
         table: object! {
             columns: TEXTS,
@@ -178,6 +178,7 @@ pub(super) const DRILL: Type = object!("Drill" {
         direct_connections: object! {
             blocked_ports: List(&Count), blocked: List(&object! { host: Text, port: Count, count: Count }), note: Text,
         },
+        verdict_without_accepted: VERDICT, accepted: TEXTS, accepted_not_found: TEXTS,
         error: Optional(&Text), sentence: Text, too_often: TEXTS, not_tried: TEXTS, failed: Count, others: Count, date: Text,
         calls: List(&object! { call: Count, operation: Text, name: Text, normal: Count, endpoint: Text }),
         reads: List(&object! { read: Count, name: Text }), warnings: Optional(&List(&object! { text: Text, scenarios: TEXTS })),
@@ -250,6 +251,17 @@ pub(super) const OBJECT_KINDS: Type = object! {
 };
 pub(super) const FIELDS: Type = Map(&Any);
 
+const MAYBE_TEXT: Type = Optional(&OrNull(&Text));
+pub(super) const STRIPE_TRIGGER: Type = object! {
+    event: Word(crate::mocks::stripe::trigger::event_names), customer: MAYBE_TEXT, email: MAYBE_TEXT, currency: MAYBE_TEXT,
+    amount: Optional(&OrNull(&Count)), price: MAYBE_TEXT, client_reference_id: MAYBE_TEXT, metadata: Optional(&OrNull(&Map(&Text))),
+    copies: Optional(&OrNull(&Count)), shuffle: Optional(&OrNull(&Flag)), deliver: Optional(&OrNull(&Flag)), api_version: MAYBE_TEXT,
+    run: Optional(&OrNull(&Count)),
+};
+pub(super) const TRIGGERED_EVENT: Type = object! {
+    event: FIELDS, events: List(&object! { id: Text, type: Text, endpoints: Count }),
+};
+pub(super) const RESENT_EVENT: Type = object! { id: Text, endpoints: Count };
 pub(super) const SEARCH_LAG: Type = object! { ids: TEXTS, lag: DURATION };
 pub(super) const HIDDEN_IDS: Type = object! { ids: TEXTS };
 pub(super) const CLOCK_CHANGE: Type = object! { advance: DURATION };

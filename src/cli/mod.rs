@@ -22,6 +22,7 @@ mod relays;
 mod reset;
 pub mod serve;
 mod stats;
+mod stripe;
 mod table;
 mod target;
 #[cfg(test)]
@@ -76,6 +77,8 @@ enum GivenCommand {
     /// Repair an n8n workflow file so that nothing happens twice, and prove the repair
     #[command(display_order = 2)]
     Fix(Box<drill::Fix>),
+    /// Trigger Stripe's events for your own customer
+    Stripe(Box<stripe::Stripe>),
 }
 
 /// A command.
@@ -131,12 +134,16 @@ pub enum SuiteCommand {
 }
 
 impl Cli {
-    /// Returns the given command, or `serve` if there is none. `fix` is a drill that goes on to repair.
+    /// Returns the given command, or `serve` if there is none. `fix` is a drill that goes on to repair, and `stripe`
+    /// creates objects.
     #[must_use]
     pub fn into_command(self) -> Command {
         match self.command {
             Some(GivenCommand::Public(command)) => command,
             Some(GivenCommand::Fix(fix)) => Command::Ask(SuiteCommand::Drill(Box::new(fix.into_drill()))),
+            Some(GivenCommand::Stripe(stripe)) => {
+                Command::Ask(SuiteCommand::Objects(objects::Objects::of_stripe(stripe)))
+            }
             None => Command::Serve(self.flags),
         }
     }
@@ -220,7 +227,7 @@ mod tests {
         }
         for command in [
             "serve", "demo", "drill", "fix", "env", "record", "stats", "assert", "events", "faults", "holds",
-            "deliver", "objects", "reset", "ready", "ca",
+            "deliver", "objects", "stripe", "reset", "ready", "ca",
         ] {
             assert!(help.contains(&format!("\n  {command} ")), "{command}");
         }

@@ -5,6 +5,7 @@ use http::Method;
 use serde_json::Value;
 
 use super::faults::segment;
+use super::stripe::Stripe;
 use super::table::aligned;
 use super::target::SuiteTarget;
 use super::{CommandError, CommandOutcome, Console};
@@ -16,6 +17,9 @@ pub struct Objects {
     action: Option<ObjectsCommand>,
     #[command(flatten)]
     target: SuiteTarget,
+    /// The arguments of `ackdrop stripe`, if that is the command.
+    #[arg(skip)]
+    stripe: Option<Box<Stripe>>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -33,7 +37,18 @@ enum ObjectsCommand {
 }
 
 impl Objects {
+    pub(super) fn of_stripe(stripe: Box<Stripe>) -> Self {
+        Self {
+            action: None,
+            target: SuiteTarget::default(),
+            stripe: Some(stripe),
+        }
+    }
+
     pub(super) async fn run(self, console: &mut Console<'_>) -> Result<CommandOutcome, CommandError> {
+        if let Some(stripe) = self.stripe {
+            return stripe.run(console).await;
+        }
         let client = self.target.client(console.env)?;
         let (method, path, fields) = match self.action.unwrap_or(ObjectsCommand::List) {
             ObjectsCommand::Put { path, fields } => {

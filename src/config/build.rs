@@ -65,8 +65,11 @@ impl Config {
             };
             builder = builder.fault(source, given.source.to_string(), &given.text);
         }
-        for webhook in &self.stripe_webhook {
-            builder = builder.stripe_webhook(webhook.clone());
+        for (position, webhook) in self.stripe_webhook.iter().enumerate() {
+            builder = match self.stripe_api_versions.get(&position) {
+                Some(version) => builder.stripe_webhook_with_api_version(webhook.clone(), version),
+                None => builder.stripe_webhook(webhook.clone()),
+            };
         }
         if let Some(seed) = &self.seed {
             builder = builder.seed(seed.path.display().to_string(), seed.objects.clone());

@@ -86,6 +86,8 @@ pub struct Config {
     pub admin_token: Option<HiddenText>,
     /// Endpoints that get Stripe's events from the start.
     pub stripe_webhook: Vec<StripeWebhook>,
+    /// The API versions of those endpoints, by their position.
+    pub(crate) stripe_api_versions: BTreeMap<usize, String>,
     /// The limits on memory, sizes, connections and times.
     pub limits: ResourceLimits,
 }
@@ -218,6 +220,7 @@ impl Config {
             mocks: MockSettings::default(),
             admin_token: None,
             stripe_webhook: Vec::new(),
+            stripe_api_versions: BTreeMap::new(),
             limits: ResourceLimits {
                 memory: machine::usual_memory(),
                 journal_entries: 0,

@@ -104,7 +104,7 @@ fn own_settings() -> Vec<Setting> { vec![
     row("log", GENERAL, "FORM", "text", "Log to standard error as text, json or off", SettingKind::Log(|c| &mut c.log)),
     row("smtp_auth", PROVIDERS, "LIST", "plain,login", "Offer these logins, any password is right: plain, login, cram-md5, xoauth2; `off` offers none", SettingKind::Mechanisms(|c| &mut c.smtp_settings.mechanisms)),
     row("smtp_starttls", PROVIDERS, "BOOL", "false", "Offer STARTTLS on the SMTP listener", SettingKind::Switch(|c| &mut c.smtp_settings.starttls)),
-    row("stripe_webhook", PROVIDERS, "URL", "", "Deliver Stripe's events here, in every scope: URL[;secret=whsec_…][;events=charge.succeeded,…]. Repeatable; without a secret, one is generated and printed", SettingKind::Webhooks(|c| &mut c.stripe_webhook)),
+    row("stripe_webhook", PROVIDERS, "URL", "", "Deliver Stripe's events here, in every scope: URL[;secret=whsec_…][;events=charge.succeeded,…][;api_version=2026-05-27.dahlia]. Repeatable; without a secret, one is generated and printed", SettingKind::Webhooks(|c| &mut c.stripe_webhook)),
     row("admin_token", ADMIN, "TOKEN", "", "Ask for this token, as `Authorization: Bearer …`, on every admin call", SettingKind::Secret(|c| &mut c.admin_token)),
     row("admin_host", ADMIN, "HOST", "", "Serve the whole admin API under this host name too, besides IPs, localhost and local names; counts are served under any name. Repeatable", SettingKind::HostNames(|c| &mut c.admin_host)),
     row("deliver_host", ADMIN, "HOST", "", "Let deliveries go to this host too, by name or address, besides loopback and private addresses. Repeatable", SettingKind::HostNames(|c| &mut c.deliver_host)),
@@ -237,8 +237,13 @@ impl SettingKind {
                 field(config).extend(named.into_iter().map(|(name, _)| name));
             }
             Self::Webhooks(field) => {
-                let read = each(values, problems, StripeWebhook::parse);
-                field(config).extend(read.into_iter().map(|(webhook, _)| webhook));
+                for ((webhook, version), _) in each(values, problems, StripeWebhook::parse_with_api_version) {
+                    let position = field(config).len();
+                    config
+                        .stripe_api_versions
+                        .extend(version.map(|version| (position, version)));
+                    field(config).push(webhook);
+                }
             }
             Self::ProxyHosts(field) => {
                 let allowed = each(values, problems, str::parse);

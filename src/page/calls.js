@@ -1,6 +1,6 @@
 // All calls, newest first, with filters. One opened shows its way, its request, and what the client got.
 
-import { get } from './api.js';
+import { get, scope, send, withQuery } from './api.js';
 import { sideBySide } from './compare.js';
 import { code, h, paint } from './dom.js';
 import { filterForm, virtualList } from './list.js';
@@ -141,6 +141,7 @@ function whole(call, original) {
     call.duplicate && repeats(call, original),
     h('div', { class: 'journey' }, !original && way(call), moments(call)),
     mail && h('p', {}, h('a', { href: `#mail/${mail.id}` }, 'Read the email')),
+    call.provider === 'stripe-webhooks' && call.key && sendAgain(call),
     h('h3', {}, 'What the client got'),
     h('p', {}, got(call)),
     h(
@@ -153,6 +154,21 @@ function whole(call, original) {
     h('h3', {}, call.fate === 'answered' || !call.answer ? 'Response' : 'Response, which the client never got'),
     call.answer ? recorded(String(call.answer.status), call.answer) : h('p', { class: 'soft' }, 'None.'),
   ];
+}
+
+/** Makes the button that sends a Stripe event to its endpoints once more. */
+function sendAgain(call) {
+  const status = h('span', { class: 'soft', role: 'status' });
+  async function onclick() {
+    try {
+      const path = withQuery(`/_stripe/events/${encodeURIComponent(call.key)}/retry`, { scope: scope ? '' : call.scope });
+      const { endpoints } = await send('POST', path);
+      status.textContent = endpoints ? `Sent again to ${count(endpoints, 'endpoint')}.` : 'No endpoint wants this event any more.';
+    } catch (error) {
+      status.textContent = `Not sent: ${error.message}`;
+    }
+  }
+  return h('p', {}, h('button', { type: 'button', onclick }, 'Send this event again'), ' ', status);
 }
 
 /** Says which call a duplicate repeats, and shows both. */

@@ -78,6 +78,8 @@ pub struct Tx<'a> {
     pub(crate) attempt: Option<AttemptContext<'a>>,
     /// Whether a fault demands that each card is declined.
     pub(crate) declines_cards: bool,
+    /// What new ids have in place of random letters, and how many were made.
+    numbered_ids: Option<(Box<str>, u32)>,
     partition: Arc<str>,
     now: OffsetDateTime,
 }
@@ -98,6 +100,7 @@ impl<'a> Tx<'a> {
             findings: None,
             attempt: None,
             declines_cards: false,
+            numbered_ids: None,
             partition: own_partition(),
             now,
         }
@@ -122,7 +125,17 @@ impl<'a> Tx<'a> {
 
     /// Makes an id from the prefix and 24 random letters and digits.
     pub fn new_id(&mut self, prefix: &str) -> Arc<str> {
-        random_id(prefix, 24)
+        let Some((number, count)) = &mut self.numbered_ids else {
+            return random_id(prefix, 24);
+        };
+        *count += 1;
+        // Programs use the start or the end of an id as an order number, so both differ from run to run.
+        format!("{prefix}{number}x{count:04}x{number}").into()
+    }
+
+    /// Lets the further ids of this transaction consist of this number and a counter. No other transaction may use the number.
+    pub(crate) fn number_ids(&mut self, number: &str) {
+        self.numbered_ids = Some((number.into(), 0));
     }
 
     /// Returns the current version of an object.

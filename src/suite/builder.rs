@@ -45,6 +45,8 @@ pub struct Builder {
     guard: AccessPolicy,
     allowed: AllowedHosts,
     stripe_webhooks: Vec<StripeWebhook>,
+    /// The API versions of those endpoints, by their position.
+    stripe_api_versions: std::collections::BTreeMap<usize, String>,
     proxy_hosts: Vec<AllowedHost>,
     tunnel_delay: Duration,
     origins: Vec<AllowedOrigin>,
@@ -78,6 +80,7 @@ impl Default for Builder {
             guard: AccessPolicy::default(),
             allowed: AllowedHosts::default(),
             stripe_webhooks: Vec::new(),
+            stripe_api_versions: [].into(),
             proxy_hosts: Vec::new(),
             tunnel_delay: Duration::from_millis(50),
             origins: Vec::new(),
@@ -215,6 +218,13 @@ impl Builder {
     pub fn stripe_webhook(mut self, webhook: StripeWebhook) -> Self {
         self.stripe_webhooks.push(webhook.with_secret());
         self
+    }
+
+    /// Does the same, and labels the endpoint's events with this API version. Their shape stays the same.
+    pub fn stripe_webhook_with_api_version(mut self, webhook: StripeWebhook, version: impl Into<String>) -> Self {
+        self.stripe_api_versions
+            .insert(self.stripe_webhooks.len(), version.into());
+        self.stripe_webhook(webhook)
     }
 
     /// Allows clients of the forward proxy to reach this host, or all hosts below it. The proxy refuses all others that the suite does not
@@ -428,7 +438,8 @@ impl Builder {
         for (index, webhook) in self.stripe_webhooks.iter().enumerate() {
             let id = format!("we_ackdrop{}", index + 1);
             let path = ["stripe", "webhook_endpoints", id.as_str()];
-            let put = initial_state.modify(None, |tx| objects.put(tx, path, &webhook.fields()));
+            let fields = webhook.fields(self.stripe_api_versions.get(&index));
+            let put = initial_state.modify(None, |tx| objects.put(tx, path, &fields));
             put.map_err(|wrong| seed("stripe_webhook", wrong))?;
         }
         match &self.seed {

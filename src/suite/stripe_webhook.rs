@@ -32,6 +32,15 @@ impl StripeWebhook {
     ///
     /// Returns the problem. The start of the suite checks whether the host is allowed and the events are known.
     pub fn parse(text: &str) -> Result<Self, String> {
+        match Self::parse_with_api_version(text)? {
+            (webhook, None) => Ok(webhook),
+            _ => Err("give `api_version` to the builder's `stripe_webhook_with_api_version`".to_owned()),
+        }
+    }
+
+    /// Also reads `api_version`. That is no field, because programs write this type with all its fields.
+    pub(crate) fn parse_with_api_version(text: &str) -> Result<(Self, Option<String>), String> {
+        let mut api_version = None;
         let mut parts = text.split(';').map(str::trim);
         let url = parts.next().unwrap_or_default();
         DeliveryTarget::parse(url).map_err(|why| format!("`{url}` {why}"))?;
@@ -50,12 +59,15 @@ impl StripeWebhook {
                 Some(("events", events)) if webhook.events.is_empty() => {
                     webhook.events = events.split(',').map(|event| event.trim().to_owned()).collect();
                 }
-                Some((name @ ("secret" | "events"), _)) => return Err(format!("`{name}` is given twice")),
-                Some((name, _)) => return Err(format!("`{name}` is none of secret, events")),
+                Some(("api_version", version)) if api_version.is_none() => api_version = Some(version.to_owned()),
+                Some((name @ ("secret" | "events" | "api_version"), _)) => {
+                    return Err(format!("`{name}` is given twice"));
+                }
+                Some((name, _)) => return Err(format!("`{name}` is none of secret, events, api_version")),
                 None => return Err("is not of the form URL;secret=whsec_…;events=charge.succeeded,…".to_owned()),
             }
         }
-        Ok(webhook)
+        Ok((webhook, api_version))
     }
 
     /// Adds a random secret if there is none.
@@ -70,10 +82,13 @@ impl StripeWebhook {
     }
 
     /// Returns the fields of the endpoint's Stripe object.
-    pub(super) fn fields(&self) -> Value {
+    pub(super) fn fields(&self, api_version: Option<&String>) -> Value {
         let mut fields = json!({"url": self.url, "secret": self.secret});
         if !self.events.is_empty() {
             fields["enabled_events"] = json!(self.events);
+        }
+        if let Some(version) = api_version {
+            fields["api_version"] = json!(version);
         }
         fields
     }

@@ -84,3 +84,20 @@ check('a duplicate says when its original was evicted', { flags: ['--journal-ent
   await page.locator('.list a').first().click();
   await see(page, 'an earlier call, which is no longer in the journal', 'article');
 });
+
+check('a Stripe event is sent again from its call, in its own scope', {}, async ({ page, post, get, url }) => {
+  const endpoint = new URLSearchParams({ url: `${url}/hooks/shop`, 'enabled_events[]': 'invoice.paid' });
+  await post('/~alice/v1/webhook_endpoints', endpoint, { authorization: 'Bearer sk_test_123' });
+  const { event } = await (await post('/~alice/_stripe/trigger', { event: 'invoice.paid' })).json();
+  await open(page, 'calls', '.list li:nth-child(3) a');
+  const deliveries = page.locator('.list li a', { hasText: event.id.slice(0, 12) }).filter({ hasText: 'Stripe webhook' });
+  await deliveries.click();
+  await page.getByRole('button', { name: 'Send this event again' }).click();
+  await see(page, 'Sent again to 1 endpoint.');
+  await deliveries.nth(1).waitFor();
+  const { events } = await get('/_events?provider=stripe-webhooks&scope=alice');
+  assert.deepEqual(
+    events.map((call) => call.key),
+    [event.id, event.id],
+  );
+});

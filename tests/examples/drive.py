@@ -18,13 +18,14 @@ from ports import listens
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "examples"
 WORK, N8N = pathlib.Path(sys.argv[1]), sys.argv[2]
-# The scenarios that show each example's flaw.
+# The scenarios that show each example's flaw. All are quick enough where none is named.
 FEW = {
     "n8n": "no-answer",
     "agent": "2:no-answer",
     "queue-worker": "killed",
     "outbox": "no-answer never-arrived",
     "checkout": "2:no-answer",
+    "webhook": "",
 }
 
 

@@ -5,6 +5,7 @@ alone for any lines. In a block without one, every command must succeed. A comme
 
   <!-- background -->      it goes on while the rest runs; the page goes on when GET /_ready says so
   <!-- background until WORDS -->  the same, and the page goes on when it has printed a line with these words
+  <!-- instead until WORDS -->     the same, in place of the latest block that goes on
   <!-- with NAME: … -->    the rest of the comment applies with --variant NAME; otherwise the block is not run
   <!-- end -->             ends what runs in the background, before the block
   <!-- file: NAME -->      the block is saved as this file
@@ -133,6 +134,9 @@ def run(path, variant, background):
         if directive.startswith("not run"):
             print(f"     {name} ({directive})")
             continue
+        if directive.startswith("instead"):
+            stop([background.pop()])
+            directive = directive.replace("instead", "background", 1)
         if directive == "end":
             stop(background)
         if directive.startswith("file: "):

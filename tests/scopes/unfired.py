@@ -87,6 +87,7 @@ def of_tool(made, tool):
         shared = run.passed("shared_rule_waits") and run.passed("shared_rule_fires")
         others = "a_block_warns_at_the_line_of_the_rule", "a_block_keeps_its_own_failure", "a_wrong_variable_is_an_error"
         others += "the_sdk_works_in_the_process", "it_ends_with_the_test", "a_failed_certificate_gets_the_right_hint"
+        others += ("a_triggered_event_can_be_fetched",)
         checks += [
             ("ackdrop_strict fails the test", by_file.failed("default", NO_LOGIN), by_file),
             ("a module's rule may fire in a later test", shared, run),
@@ -102,6 +103,7 @@ def of_tool(made, tool):
         told = Run(made, tool, ["causes.mjs"])
         checks += [
             ("a failed certificate gets the right hint", told.passed("a failed certificate"), told),
+            ("a triggered event can be fetched", told.passed("a triggered event"), told),
             ("the test's later hooks run before it fails", "the cleanup of strict ran" in run.output, run),
             (f"{len(causes)} causes are told apart", all(told.passed(f"cause: {cause}") for cause in causes), told),
         ]

@@ -1,11 +1,12 @@
 //! Deliveries: which event still has to be sent to which endpoint, and when.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use time::{Duration, OffsetDateTime};
 
 use crate::mocks::stripe::objects::{Event, WebhookEndpoint};
-use crate::store::{Object, Tx};
+use crate::store::{Object, Tx, random_id};
 
 /// The delays before each retry. After the last one the delivery is given up. A Stripe sandbox also retries three times over a few hours,
 /// at times that are not documented.
@@ -22,6 +23,10 @@ pub(crate) struct EventDelivery {
     /// The number of failed attempts.
     failed: usize,
     state: DeliveryState,
+    /// Whether the endpoint gets the event by another delivery too. Only that one counts for the event's `pending_webhooks`.
+    is_copy: bool,
+    /// The delivery that waits for the end of this one's first try.
+    next: Option<Arc<str>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,6 +34,8 @@ enum DeliveryState {
     Due(OffsetDateTime),
     /// The number of requests that are being sent.
     Taken(u32),
+    /// It follows another delivery.
+    Waiting,
 }
 
 /// The number of events that an endpoint has received.
@@ -48,7 +55,7 @@ impl Object for EventDelivery {
     fn due(&self) -> Option<OffsetDateTime> {
         match self.state {
             DeliveryState::Due(at) => Some(at),
-            DeliveryState::Taken(_) => None,
+            DeliveryState::Taken(_) | DeliveryState::Waiting => None,
         }
     }
 }
@@ -63,30 +70,76 @@ impl Object for DeliveredCount {
 
 /// Schedules the deliveries of a new event, and returns their number.
 pub(crate) fn plan(tx: &mut Tx<'_>, event: &Arc<str>, kind: &str) -> u32 {
-    let account = Arc::clone(tx.partition());
+    let mut planned = 0;
+    for delivery in deliveries(tx, event, kind) {
+        planned += 1;
+        tx.put(delivery);
+    }
+    planned
+}
+
+/// Schedules the deliveries of stored events, so many times over. With `is_in_turn`, each endpoint gets one after the other.
+pub(crate) fn plan_series(tx: &mut Tx<'_>, events: &[Arc<Event>], copies: u32, is_in_turn: bool) {
+    let mut latest: BTreeMap<Arc<str>, EventDelivery> = BTreeMap::new();
+    for round in 0..copies {
+        for event in events {
+            let all = deliveries(tx, &event.id, event.kind);
+            let pending = u32::try_from(all.len()).unwrap_or(u32::MAX);
+            tx.put(Event {
+                pending,
+                ..Event::clone(event)
+            });
+            for delivery in all {
+                let mut delivery = if round == 0 { delivery } else { delivery.copy() };
+                if let Some(previous) = latest.remove(&delivery.endpoint).filter(|_| is_in_turn) {
+                    delivery.state = DeliveryState::Waiting;
+                    let next = Some(Arc::clone(&delivery.id));
+                    tx.put(EventDelivery { next, ..previous });
+                }
+                tx.put(delivery.clone());
+                latest.insert(Arc::clone(&delivery.endpoint), delivery);
+            }
+        }
+    }
+}
+
+/// Sends an event once more, without retries, to one endpoint or to all that want it. Returns their number, if the event exists.
+pub(crate) fn resend(tx: &mut Tx<'_>, event: &str, endpoint: Option<&str>) -> Option<usize> {
+    let event = tx.get::<Event>(event)?;
+    let mut all = deliveries(tx, &event.id, event.kind);
+    all.retain(|delivery| endpoint.is_none_or(|endpoint| *delivery.endpoint == *endpoint));
+    let count = all.len();
+    for delivery in all {
+        tx.put(EventDelivery {
+            failed: RETRIES.len(),
+            ..delivery.copy()
+        });
+    }
+    Some(count)
+}
+
+/// Returns a delivery that is due now for each endpoint that wants an event.
+fn deliveries(tx: &mut Tx<'_>, event: &Arc<str>, kind: &str) -> Vec<EventDelivery> {
     let account_endpoints = wanting(tx, kind, false);
     let mut platform_endpoints = Vec::new();
-    if !account.is_empty() {
+    if !tx.partition().is_empty() {
         in_platform(tx, |tx| platform_endpoints = wanting(tx, kind, true));
     }
-    let now = tx.now();
     let endpoints = account_endpoints
         .into_iter()
         .map(|id| (id, false))
         .chain(platform_endpoints.into_iter().map(|id| (id, true)));
-    let mut planned = 0;
-    for (endpoint, connect) in endpoints {
-        planned += 1;
-        tx.put(EventDelivery {
-            id: format!("{event}:{endpoint}").into(),
-            event: Arc::clone(event),
-            endpoint,
-            connect,
-            failed: 0,
-            state: DeliveryState::Due(now),
-        });
-    }
-    planned
+    let delivery = |(endpoint, connect)| EventDelivery {
+        id: format!("{event}:{endpoint}").into(),
+        event: Arc::clone(event),
+        endpoint,
+        connect,
+        failed: 0,
+        state: DeliveryState::Due(tx.now()),
+        is_copy: false,
+        next: None,
+    };
+    endpoints.map(delivery).collect()
 }
 
 fn wanting(tx: &Tx<'_>, kind: &str, connect: bool) -> Vec<Arc<str>> {
@@ -105,6 +158,14 @@ fn in_platform<R>(tx: &mut Tx<'_>, work: impl FnOnce(&mut Tx<'_>) -> R) -> R {
 }
 
 impl EventDelivery {
+    fn copy(self) -> Self {
+        Self {
+            id: random_id(&format!("{}:", self.id), 12),
+            is_copy: true,
+            ..self
+        }
+    }
+
     /// Finds the endpoint, unless it is deleted or disabled.
     pub(crate) fn endpoint(&self, tx: &mut Tx<'_>) -> Option<Arc<WebhookEndpoint>> {
         let find = |tx: &mut Tx<'_>| {
@@ -128,10 +189,22 @@ impl EventDelivery {
         tx.put(Self { state, ..self.clone() });
     }
 
+    /// Lets the delivery begin that waits for this one.
+    pub(crate) fn release_next(&self, tx: &mut Tx<'_>) {
+        let next = self.next.as_ref().and_then(|id| tx.get::<Self>(id));
+        if let Some(next) = next.filter(|next| next.state == DeliveryState::Waiting) {
+            let state = DeliveryState::Due(tx.now());
+            tx.put(Self {
+                state,
+                ..Self::clone(&next)
+            });
+        }
+    }
+
     /// Records the success, and updates the event's `pending_webhooks`.
     pub(crate) fn delivered(&self, tx: &mut Tx<'_>) {
         tx.remove::<Self>(&self.id);
-        if let Some(event) = tx.get::<Event>(&self.event) {
+        if let Some(event) = tx.get::<Event>(&self.event).filter(|_| !self.is_copy) {
             let pending = event.pending.saturating_sub(1);
             tx.put(Event {
                 pending,
@@ -147,7 +220,7 @@ impl EventDelivery {
     pub(crate) fn failed(&self, tx: &mut Tx<'_>) {
         let in_flight = match self.state {
             DeliveryState::Taken(tries) => tries.saturating_sub(1),
-            DeliveryState::Due(_) => return,
+            DeliveryState::Due(_) | DeliveryState::Waiting => return,
         };
         let next = match (in_flight, RETRIES.get(self.failed)) {
             (0, Some(delay)) => Self {

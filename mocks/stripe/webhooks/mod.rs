@@ -63,7 +63,10 @@ impl Outbox for StripeWebhooks {
             match post(tx, &delivery) {
                 Some(due_delivery) => due_deliveries.push(due_delivery),
                 // The endpoint is gone or disabled, or the event too old to be kept.
-                None => tx.remove::<EventDelivery>(&delivery.id),
+                None => {
+                    delivery.release_next(tx);
+                    tx.remove::<EventDelivery>(&delivery.id);
+                }
             }
         }
         due_deliveries
@@ -87,6 +90,7 @@ impl Outbox for StripeWebhooks {
     fn settle(&self, tx: &mut Tx<'_>, due_delivery: &DueDelivery, end: DeliveryEnd) {
         // If several copies are sent, the first accepted one removes the delivery. The others find nothing to update.
         let Some(delivery) = find(tx, due_delivery) else { return };
+        delivery.release_next(tx);
         match end {
             DeliveryEnd::Delivered => delivery.delivered(tx),
             DeliveryEnd::Failed => delivery.failed(tx),

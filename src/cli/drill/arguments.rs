@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use clap::builder::RangedU64ValueParser;
+use clap::builder::{PossibleValuesParser, RangedU64ValueParser};
 use http::Method;
 
 use super::accept::AcceptOptions;
@@ -19,6 +19,7 @@ use crate::drill::shell::quoted;
 use crate::firewall::AllowedPort;
 use crate::input::STDIN;
 use crate::ledger::secrets;
+use crate::mocks::stripe::trigger::event_names;
 
 /// The arguments of `ackdrop drill`.
 #[derive(Debug, clap::Args)]
@@ -47,6 +48,9 @@ pub struct Drill {
     /// Sign the event as stripe:SECRET or standard:SECRET, the secret as whsec_…
     #[arg(long, value_name = "SCHEME:SECRET", requires = "workflow")]
     pub(super) sign: Option<String>,
+    /// Trigger this Stripe event for each run and send it to the URL; -d then takes the fields of `ackdrop stripe trigger` as JSON
+    #[arg(long, value_name = "EVENT", value_parser = PossibleValuesParser::new(event_names()), hide_possible_values = true)]
+    pub(super) stripe_event: Option<String>,
     /// Run only this scenario, at one call (2:no-answer) or at all (no-answer); repeatable
     #[arg(long, value_name = "SCENARIO")]
     pub(super) only: Vec<ScenarioName>,
@@ -136,6 +140,7 @@ A baseline run shows which charges, emails and other writes the workflow makes. 
 Examples:
   ackdrop drill --demo
   ackdrop drill http://localhost:5678/webhook/order -d '{\"order\": \"{run}\", \"email\": \"b@example.com\"}'
+  ackdrop drill http://localhost:3000/webhook --stripe-event checkout.session.completed --sign stripe:whsec_123
   ackdrop drill -- python checkout.py '{run}'
   ackdrop drill workflow.json
   ackdrop drill workflows/ --junit drill.xml --markdown drill.md
@@ -168,6 +173,9 @@ impl Drill {
             return wrong("only one argument can read standard input".to_owned());
         }
         let has_url = self.workflow.iter().chain(&self.more).any(|name| name.contains("://"));
+        if self.stripe_event.is_some() && !has_url {
+            return wrong("--stripe-event needs the URL of your webhook handler".to_owned());
+        }
         let is_command = self
             .workflow
             .iter()

@@ -2,13 +2,18 @@
 
 use std::sync::Arc;
 
+use serde::Deserialize as _;
+use serde_json::{Map, Value};
+
 use super::arguments::{Drill, Drilled};
 use super::server::{ProcessSetup, UsedServer};
 use super::worker;
+use crate::cli::stripe::TRIGGER_PATH;
 use crate::cli::{CommandError, Console, json_body};
 use crate::deliver::{AllowedHosts, DeliveryTarget, HttpSender, SignatureScheme, SigningSecret};
-use crate::drill::target::{CommandTarget, EventRequest, Target, UrlTarget};
+use crate::drill::target::{CommandTarget, EventRequest, Target, TriggeredEvent, UrlTarget};
 use crate::ledger::secrets;
+use crate::mocks::stripe::trigger::Trigger;
 
 impl Drill {
     pub(super) async fn drill_target(
@@ -29,13 +34,42 @@ impl Drill {
             (Drilled::Demo, None) => unreachable!("the demo has a server of its own"),
             (Drilled::Command, _) => return Ok(command_target(self.command.clone(), setup)),
         };
-        self.url_target(EventRequest {
+        let triggered = self.triggered_event(server, &body)?;
+        let target = self.url_target(EventRequest {
             method: self.request.clone(),
             url,
             headers: self.headers()?,
             body,
             sign,
-        })
+        })?;
+        Ok(Arc::new(match triggered {
+            Some(event) => target.with_triggered_event(event),
+            None => target,
+        }))
+    }
+
+    /// Returns what makes the event of `--stripe-event`. `data` has the further fields of its trigger.
+    fn triggered_event(&self, server: &UsedServer, data: &str) -> Result<Option<TriggeredEvent>, CommandError> {
+        let Some(event) = &self.stripe_event else {
+            return Ok(None);
+        };
+        let wrong = |error: serde_json::Error| {
+            let example = r#"{"amount": 2500, "metadata": {"order": "{run}"}}"#;
+            CommandError::Usage(format!(
+                "with --stripe-event, -d takes fields such as {example}: {error}"
+            ))
+        };
+        let mut fields: Map<_, _> = serde_json::from_str(if data.is_empty() { "{}" } else { data }).map_err(wrong)?;
+        fields.insert("event".to_owned(), event.as_str().into());
+        let fields = Value::Object(fields);
+        Trigger::deserialize(&fields).map_err(wrong)?;
+        let flag = format!("--stripe-event {event}");
+        Ok(Some(TriggeredEvent::new(
+            server.client.clone(),
+            TRIGGER_PATH,
+            &fields,
+            flag,
+        )))
     }
 
     /// Returns the sweeper, unless it is a workflow file.
@@ -62,7 +96,7 @@ impl Drill {
             body,
             sign: None,
         };
-        self.url_target(request).map(Some)
+        Ok(Some(Arc::new(self.url_target(request)?)))
     }
 
     pub(super) fn signing_secret(&self, drilled: Drilled<'_>) -> Result<Option<SigningSecret>, CommandError> {
@@ -91,14 +125,14 @@ impl Drill {
         self.header.iter().map(pair).collect()
     }
 
-    fn url_target(&self, request: EventRequest) -> Result<Arc<dyn Target>, CommandError> {
+    fn url_target(&self, request: EventRequest) -> Result<UrlTarget, CommandError> {
         let parsed = DeliveryTarget::parse(&request.url.replace("{run}", "1"));
         let parsed =
             parsed.map_err(|error| CommandError::Usage(format!("`{}` {error}", secrets::clean(&request.url))))?;
         // The user has named this host, wherever it is.
         let sender = HttpSender::new(AllowedHosts::new(&[parsed.host().to_owned()]), []);
         let sender = sender.map_err(|error| CommandError::Usage(error.to_string()))?;
-        Ok(Arc::new(UrlTarget::new(request, sender.timeout(self.timeout))))
+        Ok(UrlTarget::new(request, sender.timeout(self.timeout)))
     }
 }
 

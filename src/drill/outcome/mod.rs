@@ -104,6 +104,9 @@ impl DrillOutcome {
         mut omitted: Vec<(String, String)>,
     ) -> Self {
         omitted.extend(model::omission(options, &baseline));
+        let why = "only the first event led to it, so the events may share a customer";
+        let only_at_first = baseline.only_at_first.iter();
+        omitted.extend(only_at_first.map(|effect| (CallName::of_effect(effect, "").phrase(), why.to_owned())));
         let mut names = call_names(&baseline);
         for (name, call) in names.iter_mut().zip(&baseline.calls) {
             *name = name.clone().without_samples(options.traits().sample_hosts);

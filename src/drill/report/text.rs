@@ -14,9 +14,19 @@ use crate::drill::wording::shortened;
 use crate::terminal::printable;
 
 const WIDTH: usize = 100;
+/// The lines of one screen. A longer report has only the first name of each finding.
+const HEIGHT: usize = 40;
 
 /// Renders a report as text, with colours if wanted.
 pub(crate) fn text(outcome: &DrillOutcome, color: bool) -> String {
+    let whole = render(outcome, color, true);
+    match whole.lines().count() {
+        ..=HEIGHT => whole,
+        _ => render(outcome, color, false),
+    }
+}
+
+fn render(outcome: &DrillOutcome, color: bool, has_all_names: bool) -> String {
     let paint = |text: &str, code: &str| painted(text, code, color);
     let headline = |verdict: Verdict, text: &str| headline(verdict, text, color);
     let mut out = headline(outcome.verdict(), &sentence(outcome));
@@ -39,7 +49,13 @@ pub(crate) fn text(outcome: &DrillOutcome, color: bool) -> String {
             let _ = writeln!(out, "  {}", wrapped(&line, 2));
         }
         if let Some(flags) = accept_flags(&finding) {
-            let _ = writeln!(out, "  To accept it: {}", flags.replace(" --", " \\\n    --"));
+            let shown = match &finding.names[..] {
+                [first, more @ ..] if !has_all_names && !more.is_empty() => {
+                    format!("--accept {first} and {} more (see --write-accept-file)", more.len())
+                }
+                _ => flags.replace(" --", " \\\n    --"),
+            };
+            let _ = writeln!(out, "  To accept it: {shown}");
         }
         if let Some(flag) = &advice.assume {
             let _ = writeln!(out, "  If it is harmless: {}", command(flag, 21));

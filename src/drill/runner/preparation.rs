@@ -33,7 +33,7 @@ pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
         return Err(explained(DrillError::Workflow(no_call(options, &first).await?), &first));
     }
     let assumptions = assumptions(options, &provisional);
-    let mut retries = 0..2;
+    let (mut retries, mut only_at_first) = (0..2, Vec::new());
     let (mut baseline, doubt) = loop {
         let begun = Instant::now();
         let mut second = fault_free(session, &provisional, pace).await?;
@@ -64,11 +64,16 @@ pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
             session.recorder.lock().neighbours = Some(neighbours);
             break (baseline, doubt);
         }
+        let dropped = baseline.unsteady.into_iter().filter(|(_, in_first)| *in_first);
+        let dropped = dropped.filter(|(effect, _)| effect.change.category < Category::Record);
+        only_at_first.extend(dropped.map(|(effect, _)| effect));
         first = second;
     };
     if baseline.calls.is_empty() {
         return Err(DrillError::KnownEvent(knows_its_event(options)));
     }
+    only_at_first.retain(|effect| baseline.expected.iter().all(|expected| !expected.effect.equals(effect)));
+    baseline.only_at_first = only_at_first;
     model::check_baseline(options, &baseline).map_err(|error| explained(error, &baseline.run))?;
     complete_baseline(options, &mut baseline);
     if !baseline.is_async && !options.is_self_contained() && !options.traits().is_hosted() {

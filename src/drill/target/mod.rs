@@ -3,6 +3,7 @@
 mod command;
 mod process;
 mod traits;
+mod triggered;
 mod url;
 pub(crate) mod worker;
 
@@ -15,6 +16,7 @@ use futures_util::future::BoxFuture;
 pub(crate) use self::command::CommandTarget;
 pub(crate) use self::process::ProcessTree;
 pub(crate) use self::traits::{NodeChange, Runtime, TargetKind, TargetTraits};
+pub(crate) use self::triggered::TriggeredEvent;
 pub(crate) use self::url::{EventRequest, UrlTarget};
 pub(crate) use self::worker::{StartedWorker, WorkerCommands};
 use super::error::DrillError;

@@ -5,7 +5,7 @@ use http::header::CONTENT_TYPE;
 use serde_json::Value;
 
 use super::traits::{TargetKind, TargetTraits};
-use super::{Started, Target};
+use super::{Started, Target, TriggeredEvent};
 use crate::deliver::{DeliveryTarget, HttpSender, OutgoingRequest, SendErrorKind, SignatureScheme, SigningSecret};
 use crate::drill::observed::{EndKind, TriggerEnd, TryReason};
 use crate::drill::shell::{header_argument, quoted_without_secrets};
@@ -25,6 +25,8 @@ pub(crate) struct UrlTarget {
     request: EventRequest,
     sender: HttpSender,
     traits: TargetTraits,
+    /// What makes the body, if the request's own only has the fields for that.
+    triggered: Option<TriggeredEvent>,
 }
 
 impl UrlTarget {
@@ -42,7 +44,16 @@ impl UrlTarget {
             request,
             sender,
             traits,
+            triggered: None,
         }
+    }
+
+    /// Lets a mock make the body for each run.
+    pub(crate) fn with_triggered_event(mut self, event: TriggeredEvent) -> Self {
+        self.traits.arguments = format!("{} {}", self.traits.arguments, event.flag);
+        self.traits.names_run = true;
+        self.triggered = Some(event);
+        self
     }
 }
 
@@ -52,9 +63,13 @@ impl Target for UrlTarget {
     }
 
     fn start(&self, run_id: &str, _: TryReason) -> Started<'_> {
-        let filled = self.request.for_run(run_id);
+        let run_id = run_id.to_owned();
         Started::without_processes(async move {
-            match filled {
+            let body = match &self.triggered {
+                Some(event) => event.body(&run_id).await,
+                None => Ok(self.request.body.replace("{run}", &run_id)),
+            };
+            match body.and_then(|body| self.request.for_run(&run_id, &body)) {
                 Ok((target, request)) => send(&self.sender, &target, &request).await,
                 Err(why) => TriggerEnd::new(EndKind::NotStarted, why),
             }
@@ -63,8 +78,8 @@ impl Target for UrlTarget {
 }
 
 impl EventRequest {
-    fn for_run(&self, run_id: &str) -> Result<(DeliveryTarget, OutgoingRequest), String> {
-        let mut request = OutgoingRequest::post(self.body.replace("{run}", run_id));
+    fn for_run(&self, run_id: &str, body: &str) -> Result<(DeliveryTarget, OutgoingRequest), String> {
+        let mut request = OutgoingRequest::post(body.to_owned());
         request.method = self.method.clone();
         for (name, value) in &self.headers {
             let value = value.replace("{run}", run_id);
@@ -81,9 +96,9 @@ impl EventRequest {
                 drop(request.header(name, &value));
             }
         }
-        if self.body.trim_start().starts_with(['{', '[']) {
+        if body.trim_start().starts_with(['{', '[']) {
             request.default_header(CONTENT_TYPE, "application/json");
-        } else if !self.body.is_empty() {
+        } else if !body.is_empty() {
             request.default_header(CONTENT_TYPE, "application/x-www-form-urlencoded");
         }
         let target = DeliveryTarget::parse(&self.url.replace("{run}", run_id));

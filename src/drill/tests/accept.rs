@@ -160,8 +160,11 @@ fn each_repeated_recovery_step_is_a_duplicate_of_its_own() {
     for subject in ["Voucher", "Apology"].repeat(3) {
         run = run.mails("friend@example.com", subject);
     }
-    let set = accepting(&["extra-email-voucher:resend"], [receipts(vec![("1:no-answer", run)])]);
-    assert_eq!(new_names(&set), ["extra-email-apology:resend"]);
+    let set = accepting(
+        &["extra-email-voucher:other-failure"],
+        [receipts(vec![("1:no-answer", run)])],
+    );
+    assert_eq!(new_names(&set), ["extra-email-apology:other-failure"]);
 }
 
 #[test]

@@ -30,6 +30,8 @@ pub(crate) struct Baseline {
     patterns: Vec<Signature>,
     /// The effects that only one of the two runs had, each with whether that was the first.
     pub(crate) unsteady: Vec<(Effect, bool)>,
+    /// The payments and messages of earlier runs that these two runs lack. They may be another client's.
+    pub(crate) only_at_first: Vec<Effect>,
     /// Whether calls go on after the trigger has ended, as behind a queue.
     pub(crate) is_async: bool,
     /// Whether the user has named a sweeper, of which the drill sees only the calls.

@@ -7,9 +7,24 @@ export interface Ackdrop {
   stripeConfig: { protocol: 'http' | 'https'; host: string; port: number }
   lose(provider: string, rule?: object): Promise<void>
   fault(rule: object): Promise<void>
+  trigger(event: string, fields?: TriggerFields): Promise<Record<string, any>>
   count(name: string): Promise<number>
   expect(expectations: string | string[], times?: { timeout?: string; settle?: string; watch?: string }): Promise<void>
   reset(): Promise<void>
+}
+
+export interface TriggerFields {
+  customer?: string
+  email?: string
+  amount?: number
+  currency?: string
+  price?: string
+  client_reference_id?: string
+  metadata?: Record<string, string>
+  copies?: number
+  shuffle?: boolean
+  deliver?: boolean
+  api_version?: string
 }
 
 export interface Options {

@@ -95,6 +95,11 @@ class Ackdrop {
     await this.#add(rule, written('fault', rule))
   }
 
+  /** Triggers a Stripe event as `ackdrop stripe trigger` does, and returns it. Takes fields such as `customer` and `metadata`. */
+  async trigger(event, fields) {
+    return (await this.#call('/_stripe/trigger', { event, ...fields })).event
+  }
+
   /** Returns a count by its name in `ackdrop assert`, such as `smtp.message`, once no request is in flight. */
   async count(name) {
     return (await this.#call('/_expect', { expect: `${name} >= 0`, settle: '0s' })).expectations[0].counted

@@ -210,6 +210,9 @@ async fn every_call_answers_as_described() {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
             api.call(app, "GET", "/_drills", Value::Null, 200).await;
+            let triggered = api.call(app, "POST", "/_stripe/trigger", json!({"event": "invoice.paid"}), 201).await;
+            let retry = format!("/_stripe/events/{}/retry", triggered["event"]["id"].as_str().unwrap());
+            api.call(app, "POST", &retry, Value::Null, 200).await;
             api.call(app, "POST", "/_search_lag", json!({"ids": ["ch_1"], "lag": "1m"}), 200).await;
             api.call(app, "GET", "/_events?summary=true", Value::Null, 200).await;
             api.call(app, "POST", "/_proxy_ports?scope=a", Value::Null, 200).await;

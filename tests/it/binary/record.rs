@@ -32,7 +32,7 @@ fn what_a_service_answered_is_played_again_without_its_secrets() {
         &format!("{url}/order-17"),
     ]);
     assert!(
-        code == 0 && out.contains("is written") && err.contains("real service"),
+        code == 0 && out.contains("Wrote ") && err.contains("real service"),
         "{out}{err}"
     );
     assert_eq!(

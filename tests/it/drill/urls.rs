@@ -419,3 +419,27 @@ async fn a_late_repeat_without_a_number_counts_for_the_last_run() {
     )
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_message_that_only_the_first_event_leads_to_is_named_as_not_tried() {
+    with(
+        |b| b,
+        async |app: &App| {
+            let (suite, first) = (app.http(), Arc::new(Mutex::new(Some("a welcome"))));
+            let shop = workflow(move |event: String| {
+                let welcome = first.lock().unwrap().take();
+                async move {
+                    post(suite, "paid", &event).await;
+                    if let Some(text) = welcome {
+                        post(suite, "welcome", text).await;
+                    }
+                    200
+                }
+            });
+            let found = drill(app, shop.await, &json!({"only": ["1:no-answer"]})).await;
+            let omitted = found["result"]["omitted"].to_string();
+            assert!(omitted.contains(r#"welcome\" (only the first event"#), "{found:#}");
+        },
+    )
+    .await;
+}

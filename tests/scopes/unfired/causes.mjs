@@ -7,6 +7,7 @@ import { request } from 'node:http'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { connect } from 'node:tls'
+import Stripe from 'stripe'
 
 const CAUSES = JSON.parse(readFileSync(new URL('causes.json', import.meta.url), 'utf8'))
 
@@ -38,4 +39,11 @@ test('a failed certificate', async () => {
   const stats = async () => (await fetch(`${ackdrop.url}/_stats`)).json()
   while (!(await stats()).failed_handshakes?.['api.stripe.com:443']) await setTimeout(20)
   await assert.rejects(end(), /handshake for api.stripe.com:443 failed.*ackdrop.stripeConfig/)
+})
+
+test('a triggered event', async (t) => {
+  const ackdrop = await useAckdrop(t)
+  const event = await ackdrop.trigger('invoice.paid', { customer: 'cus_ann' })
+  const invoice = await new Stripe(ackdrop.env.STRIPE_API_KEY, ackdrop.stripeConfig).invoices.retrieve(event.data.object.id)
+  assert.deepEqual([invoice.customer, await ackdrop.count('stripe.charge')], ['cus_ann', 0])
 })

@@ -52,3 +52,10 @@ def test_a_failed_certificate_gets_the_right_hint(ackdrop_worker, monkeypatch):
         while not requests.get(f"{ackdrop.url}/_stats").json().get("failed_handshakes"):
             time.sleep(0.02)
     assert "Give the program ackdrop.env" not in str(failure.value)
+
+
+def test_a_triggered_event_can_be_fetched(ackdrop, monkeypatch):
+    ackdrop.use(monkeypatch)
+    event = ackdrop.trigger("invoice.paid", customer="cus_ann", metadata={"order": "17"})
+    invoice = stripe.StripeClient("sk_test_123").v1.invoices.retrieve(event["data"]["object"]["id"])
+    assert (invoice.customer, invoice.metadata["order"], ackdrop.count("stripe.charge")) == ("cus_ann", "17", 0)

@@ -20,6 +20,8 @@ func main() {
 	switch args := os.Args[1:]; {
 	case len(args) == 2 && args[0] == "decode":
 		decode(args[1], report)
+	case len(args) > 0 && args[0] == "events":
+		events(args[1:], report)
 	case len(args) == 4 && args[0] == "program":
 		run(args[1], args[2], args[3], report)
 	default:

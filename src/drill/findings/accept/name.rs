@@ -19,7 +19,7 @@ pub(crate) const CAUSES: [&str; 18] = [
     "unchecked-id",
     "fallback",
     "model-retry",
-    "resend",
+    "other-failure",
     "sweeper",
     "race",
     "failed-read",
@@ -73,7 +73,7 @@ fn part(cause: Cause, result: &ScenarioResult) -> &'static str {
         Cause::UncheckedId => "unchecked-id",
         Cause::Fallback => "fallback",
         Cause::ModelRetry => "model-retry",
-        Cause::Resend => "resend",
+        Cause::Resend => "other-failure",
         Cause::Sweeper => "sweeper",
         Cause::Race => "race",
         Cause::FailedRead => "failed-read",
@@ -186,7 +186,7 @@ fn effect_name(effect: &Effect, twin: Option<&Effect>) -> String {
         "email" => ("email", |effect| {
             masked(effect.change.title.as_deref().unwrap_or_default())
         }),
-        "delivery" => ("webhook", target),
+        "delivery" => (&summary.service, target),
         kind if summary.transport == Transport::Sql => (kind, target),
         _ if !summary.modelled => ("http", |effect| masked(&effect.request.summary.endpoint)),
         kind => return slug(&format!("{} {kind}", summary.service)),

@@ -51,6 +51,10 @@ class Ackdrop:
         """Adds a fault rule, with the fields of `ackdrop faults add`. With `optional=True` it need not fire."""
         self._add(rule, _written("fault", **rule))
 
+    def trigger(self, event, **fields):
+        """Triggers a Stripe event as `ackdrop stripe trigger` does, and returns it. Takes fields such as `customer` and `metadata`."""
+        return self._call("/_stripe/trigger", {"event": event, **fields})["event"]
+
     def count(self, name):
         """Returns a count by its name in `ackdrop assert`, such as `smtp.message`, once no request is in flight."""
         return self._call("/_expect", {"expect": f"{name} >= 0", "settle": "0s"})["expectations"][0]["counted"]

@@ -9,6 +9,7 @@ mod n8n;
 mod receiver;
 mod retried;
 mod tampered;
+mod triggered;
 
 use serde_json::{Value, json};
 

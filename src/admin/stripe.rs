@@ -1,0 +1,63 @@
+//! `/_stripe`: triggers Stripe's events and sends them again. Neither is an attempt, so only the deliveries are counted.
+
+use axum::extract::{Path, State};
+use axum::response::Response;
+use bytes::Bytes;
+use http::{HeaderMap, StatusCode};
+use serde_json::json;
+
+use super::query::AdminQuery;
+use super::{AdminContext, AdminError};
+use crate::mocks::stripe::trigger::Trigger;
+use crate::mocks::stripe::webhooks::delivery;
+use crate::store::{NoRoom, Scope};
+
+pub(super) async fn trigger(
+    State(admin): State<AdminContext>,
+    params: AdminQuery,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response, AdminError> {
+    let unreadable = |error: serde_json::Error| {
+        let example =
+            r#"{"event": "invoice.paid", "customer": "cus_123", "amount": 1099, "metadata": {"order": "17"}}"#;
+        AdminError::bad(format!("the trigger cannot be read: {error}; it looks like {example}"))
+    };
+    // A struct would also be read from a list.
+    let fields: serde_json::Map<_, _> = serde_json::from_slice(&body).map_err(unreadable)?;
+    let trigger: Trigger = serde_json::from_value(fields.into()).map_err(unreadable)?;
+    let scope = params.scope()?.unwrap_or_default();
+    let host = headers.get(http::header::HOST).and_then(|host| host.to_str().ok());
+    let mut base_url = format!("http://{}", host.unwrap_or("localhost"));
+    if scope != Scope::default() {
+        base_url = format!("{base_url}/~{scope}");
+    }
+    let (store, stripe) = (&admin.pipeline.store, &admin.mocks.stripe);
+    let result = store.modify(&scope, |tx| stripe.trigger(tx, &trigger, &base_url));
+    let result = result.map_err(no_room)?;
+    let result = result.map_err(|why| AdminError::bad(format!("nothing was triggered: {why}")))?;
+    Ok(super::answer(StatusCode::CREATED, &result))
+}
+
+pub(super) async fn retry(
+    State(admin): State<AdminContext>,
+    Path(id): Path<String>,
+    params: AdminQuery,
+) -> Result<Response, AdminError> {
+    let scope = params.scope()?.unwrap_or_default();
+    let endpoints = admin
+        .pipeline
+        .store
+        .modify(&scope, |tx| delivery::resend(tx, &id, None));
+    let missing = || super::error(StatusCode::NOT_FOUND, format!("the scope `{scope}` has no such event"));
+    let endpoints = endpoints.map_err(no_room)?.ok_or_else(missing)?;
+    Ok(super::answer(
+        StatusCode::OK,
+        &json!({"id": id, "endpoints": endpoints}),
+    ))
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
+fn no_room(full: NoRoom) -> AdminError {
+    super::error(StatusCode::SERVICE_UNAVAILABLE, full.to_string())
+}
