@@ -57,7 +57,6 @@ pub(super) async fn retry(
     ))
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
 fn no_room(full: NoRoom) -> AdminError {
     super::error(StatusCode::SERVICE_UNAVAILABLE, full.to_string())
 }

@@ -81,7 +81,6 @@ mod steps {
 }
 
 #[rustfmt::skip]
-#[expect(clippy::wildcard_imports, reason = "the table names every step")]
 pub(super) static EVENTS: &[(&str, &[Step])] = {
     use steps::*;
     &[
