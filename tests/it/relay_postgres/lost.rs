@@ -228,7 +228,7 @@ async fn an_answer_too_large_to_hold_leaves_in_part_and_says_so() {
                 bytes.len()
             );
             assert_eq!((table.rows().await, app.of_kind("row")), (2000, 2000));
-            assert!(app.entries()[0].notes[0].contains("left before the commit"));
+            assert!(app.entries()[0].notes[0].contains("sent before the commit"));
         },
     )
     .await;
