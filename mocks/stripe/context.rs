@@ -12,7 +12,7 @@ use super::declines::{self, Decline};
 use super::due::{self, WorkKind};
 use super::error::{StripeError, StripeResult};
 use super::events;
-use super::ids::NewIds;
+use super::ids::{NewIds, is_valid_id};
 use super::objects::{
     Billing, Customer, OWN_ACCOUNT, ObjectVersion, PaymentMethod, Request, ResourceKind, Token, Transfer,
 };
@@ -106,12 +106,10 @@ impl Context<'_, '_> {
         kind: ResourceKind,
         prefix: &str,
     ) -> StripeResult<Arc<str>> {
-        const LONGEST: usize = 255;
         let Some(id) = params.text("id")? else {
             return Ok(self.new_id(prefix));
         };
-        let is_allowed = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'-');
-        if id.len() > LONGEST || !id.bytes().all(is_allowed) {
+        if !is_valid_id(id) {
             let message = "Invalid id: an id may have up to 255 of the characters A-Z, a-z, 0-9, _ and -.";
             return Err(StripeError::invalid(message).param(&params.name("id")));
         }

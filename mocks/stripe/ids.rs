@@ -34,6 +34,12 @@ impl<'i> NewIds<'i> {
     }
 }
 
+/// Returns whether a user may choose this id. It must fit into a path.
+pub(crate) fn is_valid_id(id: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
+    (1..=255).contains(&id.len()) && id.bytes().all(is_allowed)
+}
+
 /// Derives the id of an object that is created together with another.
 pub(crate) fn beside(prefix: &str, id: &str) -> Arc<str> {
     [prefix, &letters(&[b"beside", id.as_bytes()], 24)].concat().into()

@@ -8,7 +8,7 @@ use super::context::{CallOrigin, Context};
 use super::error::{StripeError, StripeResult};
 use super::expand::shown;
 use super::form::of_json;
-use super::ids::NewIds;
+use super::ids::{NewIds, is_valid_id};
 use super::objects::{Charge, Meter, MeterName, PaymentIntent, PaymentMethod, Refund, ResourceKind, Status};
 use super::operations::{
     charges, coupons, customers, meters, payment_intents, payment_methods, payouts, prices, products, promotion_codes,
@@ -70,7 +70,6 @@ static ROWS: &[SeedRow] = &[
           complete: |_, _| (), make: transfer },
 ];
 
-const LONGEST_ID: usize = 255;
 const STATUSES: [&str; 6] = [
     "requires_payment_method",
     "requires_confirmation",
@@ -173,8 +172,7 @@ impl SeedRow {
 /// Checks an id. It must fit into a path, and must not be the name of a test card, which would hide the object.
 fn check_id(field: &str, id: &str, today: time::Date) -> Result<(), Vec<InvalidField>> {
     let refuse = |why: &str| Err(vec![InvalidField::new(field, &id.into(), why)]);
-    let fits = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'-');
-    if !(1..=LONGEST_ID).contains(&id.len()) || !id.bytes().all(fits) {
+    if !is_valid_id(id) {
         return refuse("must be 1 to 255 of A-Z a-z 0-9 _ -, such as cus_123");
     }
     let test_card = |prefix| Card::named(id, prefix, today).is_some();

@@ -12,7 +12,7 @@ use self::table::{CUSTOMER, EVENTS, Step};
 use super::context::{CallOrigin, Context, OperationResult};
 use super::expand::shown;
 use super::form::of_json;
-use super::ids::NewIds;
+use super::ids::{NewIds, is_valid_id};
 use super::objects::{Customer, Dispute, Event, ObjectVersion, Price, ResourceKind};
 use super::params::Params;
 use super::webhooks::delivery;
@@ -123,7 +123,7 @@ impl Stripe {
         match (step.saves, given.as_deref()) {
             ("price", Some(id)) => return values.use_price(tx, id),
             ("customer", Some(id)) if tx.get::<Customer>(id).is_some() => return Ok(()),
-            ("customer", Some(id)) if is_id(id) => chosen.push(("cus_", id)),
+            ("customer", Some(id)) if is_valid_id(id) => chosen.push(("cus_", id)),
             ("customer", Some(_)) => return Err("`customer` must be an id such as cus_123".to_owned()),
             _ => {}
         }
@@ -249,13 +249,6 @@ impl StepValues {
             .filter(|(name, is_given)| *is_given && !self.used.contains(*name));
         unused.next().map(|(name, _)| name)
     }
-}
-
-fn is_id(text: &str) -> bool {
-    (1..=255).contains(&text.len())
-        && text
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte))
 }
 
 /// Returns the events of this transaction, the oldest first.

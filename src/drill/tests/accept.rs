@@ -87,6 +87,14 @@ fn a_finding_says_how_to_accept_it_and_an_email_names_both_choices() {
 }
 
 #[test]
+fn an_accepted_duplicate_stays_in_the_table_although_its_fault_did_not_happen_as_described() {
+    let (name, mut run) = retried(3);
+    run.client_waited = true;
+    let json = report::set::json(&accepting(&[RETRY], [receipts(vec![(name, run)])]));
+    assert_eq!(json["table"]["rows"][0]["cells"][0]["mark"], "○", "{json:#}");
+}
+
+#[test]
 fn a_second_cause_at_the_same_email_fails() {
     let again = run(4).sends_receipt().starts(TryReason::AfterSuccess).sends_receipt();
     let rerun = run(5).sends_receipt().loses_response();

@@ -115,7 +115,7 @@ impl ScenarioResult {
     /// Returns why a run that found nothing does not count as a try of its scenario.
     pub(crate) fn untried(&self) -> Option<Untried> {
         let (run, scenario) = (&self.run, self.name.scenario);
-        if self.verdict() <= Verdict::Lost {
+        if self.verdict() <= Verdict::Accepted {
             None
         } else if scenario.redelivery == Redelivery::WhileHeld {
             (!run.has_try(TryReason::WhileHeld)).then_some(Untried::ClientLeft)

@@ -14,16 +14,17 @@ use crate::drill::wording::distinct;
 /// Names each duplicate of a final outcome, and marks it as accepted if all its names are in `outcome.accepted`.
 pub(crate) fn mark_accepted(outcome: &mut DrillOutcome) {
     let calls = CallNames::of(outcome);
-    let marked = |result: &ScenarioResult| -> Vec<Duplicate> {
+    let duplicates_of = |result: &ScenarioResult| -> Vec<Duplicate> {
         let duplicates = result.judgement.duplicates.iter();
         duplicates.map(|one| marked(outcome, &calls, result, one)).collect()
     };
-    let all: Vec<_> = outcome.results.iter().map(marked).collect();
+    let all: Vec<_> = outcome.results.iter().map(duplicates_of).collect();
     let mut undecided = Vec::new();
     for (result, duplicates) in outcome.results.iter_mut().zip(all) {
+        let has_duplicate = !duplicates.is_empty();
         result.judgement.duplicates = duplicates;
-        // An extended scenario that proves nothing counts as not tried, also beside an accepted duplicate.
-        if result.name.is_extended() && result.verdict() == Verdict::Inconclusive {
+        // An inconclusive extended scenario counts as not tried. This one must stay among the results, to show its duplicate.
+        if has_duplicate && result.name.is_extended() && result.verdict() == Verdict::Inconclusive {
             (result.judgement.doubt, result.judgement.loss) = (None, None);
             undecided.push(result.name);
         }

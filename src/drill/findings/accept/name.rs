@@ -111,20 +111,21 @@ impl CallNames {
             }
         };
         let representatives: Vec<_> = (0..outcome.names.len()).map(representative).collect();
-        let plain = |&call: &usize| {
+        let base_name = |&call: &usize| {
             let expected = &baseline.expected[baseline.calls[call].main];
             let node = outcome.names[call].node().map(|node| slug(&node));
             let node = node.filter(|node| !node.is_empty());
             node.unwrap_or_else(|| effect_name(&expected.effect, Some(&expected.twin)))
         };
-        let plain: Vec<_> = representatives.iter().map(plain).collect();
+        let base_names: Vec<_> = representatives.iter().map(base_name).collect();
         let distinct_name = |&call: &usize| {
-            let is_namesake = |other: &usize| representatives[*other] == *other && plain[*other] == plain[call];
-            let namesakes: Vec<_> = (0..plain.len()).filter(is_namesake).collect();
+            let is_namesake =
+                |other: &usize| representatives[*other] == *other && base_names[*other] == base_names[call];
+            let namesakes: Vec<_> = (0..base_names.len()).filter(is_namesake).collect();
             if namesakes.len() <= 1 {
-                return plain[call].clone();
+                return base_names[call].clone();
             }
-            slug(&format!("{} {}", plain[call], detail(baseline, call, &namesakes)))
+            slug(&format!("{} {}", base_names[call], detail(baseline, call, &namesakes)))
         };
         Self(representatives.iter().map(distinct_name).collect())
     }
@@ -157,7 +158,7 @@ fn detail(baseline: &Baseline, call: usize, namesakes: &[usize]) -> String {
     let own_words = || {
         let theirs: Vec<_> = others().map(|other| expected(other).pattern.words()).collect();
         let words = expected(call).pattern.words().into_iter();
-        let own = words.filter(|word| is_plain(word) && theirs.iter().all(|words| !words.contains(word)));
+        let own = words.filter(|word| is_short(word) && theirs.iter().all(|words| !words.contains(word)));
         Some(own.take(3).collect::<Vec<_>>().join(" ")).filter(|words| !words.is_empty())
     };
     let unique = details(call).into_iter().enumerate().find(is_unique);
@@ -195,7 +196,7 @@ fn effect_name(effect: &Effect, twin: Option<&Effect>) -> String {
         let text = text(effect);
         let parts = text.split(|c: char| c.is_whitespace() || "/.#".contains(c));
         parts
-            .filter(|part| !part.contains("[secret") && is_plain(part))
+            .filter(|part| !part.contains("[secret") && is_short(part))
             .map(slug)
             .collect()
     };
@@ -206,8 +207,8 @@ fn effect_name(effect: &Effect, twin: Option<&Effect>) -> String {
     slug(&format!("{kind} {}", stable.join(" ")))
 }
 
-/// Returns whether a word is too short to be a token, which has no place in a file that users commit.
-fn is_plain(word: &str) -> bool {
+/// Returns whether a word is short. A long one may be a secret token, which must stay out of a file that users commit.
+fn is_short(word: &str) -> bool {
     let mut parts = word.split(|c: char| !c.is_ascii_alphanumeric());
     parts.all(|part| part.len() <= MAX_WORD_LENGTH)
 }
