@@ -1,6 +1,6 @@
 //! Former names that programs may still use. Each module declares its own with `renamed!`.
 //!
-//! Three commits count as releases: 6571c91, d63206b and e21226d9. Of the Rust items of 6571c91, `Suite`, its builder
+//! Four commits count as releases: 6571c91, d63206b, e21226d9 and 69eaaedb. Of the Rust items of 6571c91, `Suite`, its builder
 //! and their types keep their names. Other types were internals and have no alias, nor do the constructors and writing
 //! methods of `Ledger` and `Relays`. `docs/upgrading.md` of e21226d9 lists their new names.
 //!

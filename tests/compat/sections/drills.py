@@ -6,6 +6,8 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+from sections.settings import SAMPLES
+
 from server import CHARGE, STRIPE, Server, closed_address, request, until
 
 # Charges with a key, and notes the variables that it was given.
@@ -96,6 +98,15 @@ def by_command(listing):
             listing.add("variable set by drill", name)
 
 
+def accept_files(listing):
+    drill = ["drill", f"--url={Server(listing).url}", "--quiet=100ms", "--json", "--only=no-answer", "--only=twins"]
+    job = ["--", sys.executable, "-S", SAMPLES / "accept/job.py", "{run}"]
+    for file in sorted(SAMPLES.glob("accept/*.txt")):
+        report = listing.prints_json(0, f"drill --accept-file {file.name}", *drill, f"--accept-file={file}", *job)
+        for name in report["accepted"]:
+            listing.add(file.name, "accepts", name)
+
+
 def run(listing):
     with ThreadPoolExecutor() as pool:
-        list(pool.map(lambda scenario: scenario(listing), [by_api, by_url, by_command]))
+        list(pool.map(lambda scenario: scenario(listing), [by_api, by_url, by_command, accept_files]))

@@ -261,3 +261,16 @@ fn no_claim_keeps_what_a_new_attempt_must_replace() {
         json!({"resource": "charge", "operation": "create", "source": "={{ $('Order').item.json.body.card }}"});
     assert_eq!(declined(&order), "");
 }
+
+#[test]
+fn a_file_that_69eaaedb_repaired_is_recognised_and_its_original_gets_the_same_table() {
+    let released = |name: &str| file(&format!("../compat/samples/format-1/workflows/{name}"));
+    let old = released("order.69eaaedb");
+    assert!(repair(&old, &[]).0.steps.is_empty());
+    let table = |graph: &Graph| {
+        let node = graph.nodes.iter().find(|node| uses_claims(node)).unwrap();
+        node.parameters().clone()
+    };
+    let (_, new) = repair(&released("order"), &ORDER);
+    assert_eq!(table(&new), table(&Graph::new("", &old)));
+}
