@@ -14,7 +14,6 @@ mod tests;
 mod worker;
 mod workflows;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,6 +23,7 @@ pub(super) use self::fix_arguments::Fix;
 use self::progress::Progress;
 use self::server::{ProcessSetup, UsedServer};
 use super::{CommandError, CommandOutcome, Console};
+use crate::drill::acceptance::AcceptedEntries;
 use crate::drill::options::{ClockAccess, DrillOptions, flags};
 use crate::drill::outcome::network;
 use crate::drill::runner::run_to_outcome;
@@ -63,7 +63,7 @@ impl Drill {
         let result = self.run_with(drilled, &server, &accepted, &mut progress, console).await;
         server.stop().await;
         let mut set = result?;
-        set.note_unmatched(accepted.into_keys());
+        set.note_unmatched(accepted.into_keys().map(|entry| entry.name));
         Ok(set)
     }
 
@@ -71,7 +71,7 @@ impl Drill {
         &self,
         drilled: Drilled<'_>,
         server: &UsedServer,
-        accepted: &BTreeMap<String, String>,
+        accepted: &AcceptedEntries,
         progress: &mut Progress,
         console: &mut Console<'_>,
     ) -> Result<DrillSet, CommandError> {

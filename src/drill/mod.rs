@@ -4,12 +4,13 @@
 //! of `{run}`, so nothing is reset between runs unless the target asks for it. A test checks that the stages import each other
 //! without a cycle.
 //!
-//! - `target`: what is drilled, behind one trait. `options` and `assumption`: the user's settings.
+//! - `target`: what is drilled, behind one trait. `options`, `assumption` and `acceptance`: the user's settings.
 //! - `scenario` and `plan`: what can go wrong, and what this drill tries.
 //! - `runner`: runs the baseline and the scenarios. `observed`: the plain data that it collects.
 //! - `verdict`: judges one run, in pure functions. `outcome`: all runs of a drill. `set`: several drills.
 //! - `findings`: groups the results by cause, with advice. `report`: renders them. `wording` and `shell` write their parts.
 
+pub(crate) mod acceptance;
 pub(crate) mod assumption;
 pub(crate) mod error;
 pub(crate) mod findings;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
+use super::acceptance::AcceptedEntries;
 use super::assumption::Assumption;
 use super::observed::TryReason;
 use super::scenario::{Injection, Redelivery, ScenarioName};
@@ -68,8 +69,8 @@ pub(crate) struct DrillOptions {
     pub(crate) drilled_nodes: Option<BTreeSet<String>>,
     pub(crate) assumptions: Vec<Assumption>,
     pub(crate) fails_on_lost: bool,
-    /// The names of the duplicates that do not fail the drill, each with its reason.
-    pub(crate) accepted: BTreeMap<String, String>,
+    /// The duplicates that do not fail the drill.
+    pub(crate) accepted: AcceptedEntries,
     /// Whether a duplicate may be accepted, so that no run may end early for it, and second faults follow its scenario too.
     pub(crate) may_accept: bool,
     /// What the names of the duplicates begin with.

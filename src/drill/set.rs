@@ -1,8 +1,8 @@
 //! The drills of several workflows, or of several triggers, as one result.
 
-use super::findings::accept::mark_accepted;
+use super::findings::accept::{accepted_names, found_names, mark_accepted};
 use super::findings::findings;
-use super::outcome::DrillOutcome;
+use super::outcome::{DrillOutcome, Exit};
 use super::verdict::Verdict;
 use super::wording::distinct;
 use crate::terminal::printable;
@@ -81,19 +81,24 @@ impl DrillSet {
 
     /// Returns the accepted names that any drill has found.
     pub(crate) fn accepted_names(&self) -> Vec<String> {
-        distinct(self.drills.iter().flat_map(|(_, outcome)| outcome.accepted_names()))
+        distinct(self.drills.iter().flat_map(|(_, outcome)| accepted_names(outcome)))
     }
 
     /// Lets the first drill report those of these accepted names that no drill has found.
     pub(crate) fn note_unmatched(&mut self, accepted: impl Iterator<Item = String>) {
-        let found = self.accepted_names();
+        let found: Vec<_> = self
+            .drills
+            .iter()
+            .flat_map(|(_, outcome)| found_names(outcome))
+            .collect();
         if let Some((_, first)) = self.drills.first_mut() {
-            first.unmatched = accepted.filter(|name| !found.contains(name)).collect();
+            first.unmatched = distinct(accepted.filter(|name| !found.contains(name)));
         }
     }
 
-    /// Returns whether any drill makes the command exit with 1.
-    pub(crate) fn has_failure(&self) -> bool {
-        self.drills.iter().any(|(_, outcome)| outcome.has_failure())
+    /// Returns how the command exits.
+    pub(crate) fn exit(&self) -> Exit {
+        let exits = self.drills.iter().map(|(_, outcome)| outcome.decision().exit);
+        exits.min().unwrap_or(Exit::Success)
     }
 }

@@ -1,9 +1,11 @@
 //! Verdicts and findings on runs that are written down here, so that no process starts.
 
 mod accept;
+mod decision;
 mod extended;
 pub(crate) mod recording;
 pub(crate) mod replay;
+mod table;
 
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
@@ -146,7 +148,7 @@ pub(crate) fn outcome(baseline: Baseline, runs: Vec<(&str, Run)>) -> DrillOutcom
         }
     }
     outcome.judge_again(|_| {});
-    outcome.doubt = outcome.conclude(true);
+    outcome.doubt = outcome.conclude();
     outcome.judge_again(|_| {});
     outcome
 }
@@ -221,14 +223,15 @@ fn the_last_scenario_that_got_through_is_blamed_for_the_later_events() {
         ("twins", run(6)),
         ("baseline", run(7).mails("ops@example.com", "The mailer is locked")),
     ];
-    let omitted = "1:hang and twins (no order got through after 1:killed)";
+    let omitted = "1:hang and twins (no order got through";
     let report = expect(
         &outcome(baseline(Run::sends_receipt), runs),
-        "lost",
+        "inconclusive",
         &[omitted, "kept the drill from trying 2 scenarios"],
     );
-    assert_eq!(report["findings"].as_array().unwrap().len(), 1);
-    assert_eq!(report["findings"][0]["scenarios"], serde_json::json!(["1:killed"]));
+    assert_eq!(report["decided_by"], "blocked-scenarios");
+    assert_eq!(report["findings"].as_array().unwrap().len(), 2);
+    assert_eq!(report["findings"][1]["scenarios"], serde_json::json!(["1:killed"]));
 }
 
 #[test]
@@ -452,10 +455,7 @@ fn an_event_has_not_come_again_after_a_success_if_its_first_delivery_did_nothing
 #[test]
 fn a_drill_whose_only_scenario_found_no_place_does_not_pass() {
     let runs = vec![("1:no-answer+lookup-fails", run(3).sends_receipt().loses_response())];
-    let mut outcome = outcome(baseline(Run::sends_receipt), runs);
-    outcome.has_named_scenarios = true;
-    outcome.doubt = outcome.conclude(true);
-    outcome.judge_again(|_| {});
+    let outcome = outcome(baseline(Run::sends_receipt), runs);
     expect(&outcome, "inconclusive", &["No scenario was tried"]);
 }
 

@@ -7,8 +7,6 @@ import { count } from './words.js';
 
 /** The label of each verdict, above the report's sentence. */
 const VERDICTS = { duplicate: '✗ Duplicate', inconclusive: '? Inconclusive', lost: '! Lost work', safe: '✓ Safe' };
-/** The words for the table's marks that are signs. */
-const MARKS = { '✗': 'duplicate', '?': 'unproven' };
 const EXAMPLE = '{"order": "{run}", "email": "b@example.com"}';
 const POLL = 700;
 
@@ -159,8 +157,9 @@ function sentence(drill) {
       : [verdictLabel('inconclusive'), texts('Stopped before anything was tried.')];
   const found = marked(result.sentence, result.too_often);
   if (!running(drill)) {
-    const why = 'The numbers say how often each call took effect at worst, under each kind of failure. Click one to see how.';
-    return [verdictLabel(result.verdict, result.cells.some((cell) => cell.review)), texts(found, result.table.columns.length > 0 && why)];
+    const legend = 'Each cell says how often a call took effect at worst, under one kind of failure. Click one to see how.';
+    const why = [result.caveat, result.table.columns.length > 0 && legend].filter(Boolean).join(' ');
+    return [verdictLabel(result.verdict, result.cells.some((cell) => cell.review)), texts(found, why)];
   }
   const time = seconds < 100 ? count(seconds, 'second') : `${Math.round(seconds / 60)} minutes`;
   const scenarios = count(finished(result) + result.not_tried.length, 'scenario');
@@ -207,8 +206,8 @@ const reportLink = (drill, scenario) => ({
 function table(drill) {
   const { columns, rows } = drill.result.table;
   const number = (cell) => {
-    if (!cell) return running(drill) && h('div', { class: 'n' });
-    const content = [cell.count, cell.mark && h('small', {}, MARKS[cell.mark] ?? cell.mark)];
+    if (!cell) return h('div', { class: 'n none' }, !running(drill) && h('small', {}, 'not tried'));
+    const content = [cell.words, cell.detail && h('small', {}, cell.detail)];
     const look = { class: `n ${cell.verdict}` };
     return running(drill) ? h('div', look, content) : h('a', { ...look, ...reportLink(drill, cell.scenario) }, content);
   };

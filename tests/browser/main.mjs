@@ -189,19 +189,19 @@ check('only a safe drill looks like a pass', { waits: true, context: { viewport:
   const cases = {
     '? Inconclusive': {
       verdict: 'inconclusive',
-      cell: '1 unproven',
+      cell: 'unclear',
       text: /--assume '[a-z-]+=POST \/unknown'/,
       work: async ({ order }) => (await post('/unknown', { order }), await sent(order), 200),
     },
     '! Lost work': {
       verdict: 'lost',
-      cell: '0 lost',
+      cell: 'lost',
       text: '"<b>Receipt',
       work: async ({ order }) => (await sent(order), 200),
     },
     '✓ Safe, with review by a person': {
       verdict: 'safe',
-      cell: '1 review',
+      cell: 'once a person takes over',
       text: 'a person takes over',
       work: async ({ order }) => (!begun.has(order) && begun.add(order) && (await sent(order)) ? 200 : 500),
     },

@@ -12,6 +12,7 @@ mod released;
 mod reports;
 mod shared_state;
 mod structure;
+mod unjudged;
 mod unmodelled;
 mod urls;
 mod verdicts;

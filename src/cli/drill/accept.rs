@@ -1,12 +1,11 @@
 //! The flags with which a drill accepts known duplicates, and the files that they name.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::output::{check_folder, write};
 use crate::cli::{CommandError, Console};
+use crate::drill::acceptance::{AcceptEntry, AcceptedEntries};
 use crate::drill::findings::accept::file;
-use crate::drill::findings::accept::name::parse_name;
 use crate::drill::findings::findings;
 use crate::drill::set::DrillSet;
 use crate::drill::wording::counted;
@@ -17,9 +16,9 @@ const LARGEST_MIB: u64 = 16;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct AcceptOptions {
-    /// Do not fail for this known duplicate, named as the report prints it: email-receipt:retry; repeatable
-    #[arg(long, value_name = "NAME", value_parser = parse_name)]
-    accept: Vec<String>,
+    /// Do not fail for this known duplicate, named as the report prints it, and at most so often: email-receipt:retry,max=2; repeatable
+    #[arg(long, value_name = "NAME")]
+    accept: Vec<AcceptEntry>,
     /// Accept the duplicates in this file; each line has a name, and then the reason
     #[arg(long, value_name = "FILE")]
     accept_file: Option<PathBuf>,
@@ -41,12 +40,12 @@ impl AcceptOptions {
     }
 
     /// Returns the accepted names with their reasons. Also checks the file to write, so that no drill is run in vain.
-    pub(super) fn read(&self) -> Result<BTreeMap<String, String>, CommandError> {
+    pub(super) fn read(&self) -> Result<AcceptedEntries, CommandError> {
         if self.files().any(|path| path == Path::new(input::STDIN)) {
             return Err(CommandError::Usage("an accept file must be a file, not `-`".to_owned()));
         }
         self.text_to_extend()?;
-        let mut reasons: BTreeMap<_, _> = self.accept.iter().map(|name| (name.clone(), String::new())).collect();
+        let mut reasons: AcceptedEntries = self.accept.iter().map(|name| (name.clone(), String::new())).collect();
         // One command may both read the file and create it.
         let is_to_be_created = |path: &PathBuf| Some(path) == self.write_accept_file.as_ref() && !path.exists();
         if let Some(path) = self.accept_file.as_ref().filter(|path| !is_to_be_created(path)) {
@@ -86,6 +85,6 @@ impl AcceptOptions {
     }
 }
 
-fn parse(path: &Path, text: &str) -> Result<BTreeMap<String, String>, CommandError> {
+fn parse(path: &Path, text: &str) -> Result<AcceptedEntries, CommandError> {
     file::parse(text).map_err(|why| CommandError::Usage(format!("{}, {why}", input::name(path))))
 }

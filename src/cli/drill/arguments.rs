@@ -30,105 +30,127 @@ pub struct Drill {
     pub(super) workflow: Option<String>,
     #[arg(hide = true)]
     pub(super) more: Vec<String>,
-    /// The body of the event; @FILE reads a file, and @- standard input
-    #[arg(long, short, value_name = "BODY", requires = "workflow")]
-    pub(super) data: Option<String>,
-    /// The method
-    #[arg(long, short = 'X', value_name = "METHOD", default_value = "POST")]
-    pub(super) request: Method,
-    /// A header of the event: 'Name: value'; repeatable
-    #[arg(long, short = 'H', value_name = "HEADER", requires = "workflow")]
-    pub(super) header: Vec<String>,
     /// Or a command that does the job once and ends, behind --
     #[arg(last = true, value_name = "COMMAND")]
     pub(super) command: Vec<String>,
     /// Try it on a small shop inside this program
     #[arg(long, conflicts_with_all = ["workflow", "command", "url"])]
     pub(super) demo: bool,
+    /// The body of the event; @FILE reads a file, and @- standard input
+    #[arg(long, short, value_name = "BODY", requires = "workflow", help_heading = "Event")]
+    pub(super) data: Option<String>,
+    /// The method
+    #[arg(
+        long,
+        short = 'X',
+        value_name = "METHOD",
+        default_value = "POST",
+        help_heading = "Event"
+    )]
+    pub(super) request: Method,
+    /// A header of the event: 'Name: value'; repeatable
+    #[arg(
+        long,
+        short = 'H',
+        value_name = "HEADER",
+        requires = "workflow",
+        help_heading = "Event"
+    )]
+    pub(super) header: Vec<String>,
     /// Sign the event as stripe:SECRET or standard:SECRET, the secret as whsec_…
-    #[arg(long, value_name = "SCHEME:SECRET", requires = "workflow")]
+    #[arg(long, value_name = "SCHEME:SECRET", requires = "workflow", help_heading = "Event")]
     pub(super) sign: Option<String>,
     /// Trigger this Stripe event for each run and send it to the URL; -d then takes the fields of `ackdrop stripe trigger` as JSON
-    #[arg(long, value_name = "EVENT", value_parser = PossibleValuesParser::new(event_names()), hide_possible_values = true)]
+    #[arg(long, value_name = "EVENT", value_parser = PossibleValuesParser::new(event_names()), hide_possible_values = true, help_heading = "Event")]
     pub(super) stripe_event: Option<String>,
     /// Run only this scenario, at one call (2:no-answer) or at all (no-answer); repeatable
-    #[arg(long, value_name = "SCENARIO")]
+    #[arg(long, value_name = "SCENARIO", help_heading = "Scenarios")]
     pub(super) only: Vec<ScenarioName>,
     /// Leave out this scenario, at one call or at all; repeatable
-    #[arg(long, value_name = "SCENARIO")]
+    #[arg(long, value_name = "SCENARIO", help_heading = "Scenarios")]
     pub(super) skip: Vec<ScenarioName>,
     /// Never send the event again or rerun the command; only `twins` still sends two at once
-    #[arg(long)]
+    #[arg(long, help_heading = "Scenarios")]
     pub(super) once: bool,
     /// Advance the mocks' clock by this time before each redelivery, rerun and sweep, so that keys expire: 7d
-    #[arg(long, value_name = "TIME", value_parser = duration)]
+    #[arg(long, value_name = "TIME", value_parser = duration, help_heading = "Scenarios")]
     pub(super) redeliver_after: Option<Duration>,
     /// Let the drill advance the clock of a server that it has not started
-    #[arg(long)]
+    #[arg(long, help_heading = "Scenarios")]
     pub(super) advance_clock: bool,
-    /// Do not let the scripted model call a tool again after that tool met a fault
-    #[arg(long)]
-    pub(super) no_model_retry: bool,
-    /// Let the scripted model call only this tool, instead of all that it is offered; repeatable
-    #[arg(long, value_name = "NAME")]
-    pub(super) model_tool: Vec<String>,
     /// Declare a call read-only, idempotent, key-enforced, repeatable, not-retried, an alert or a retry: 'idempotent=POST api.shop.example/*'; repeatable
-    #[arg(long, value_name = "KIND=CALL")]
+    #[arg(long, value_name = "KIND=CALL", help_heading = "Verdict")]
     pub(super) assume: Vec<Assumption>,
-    /// Start the drill's own server with the objects of this TOML or JSON file, such as the unique columns of a table
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["url", "demo"])]
-    pub(super) seed: Option<String>,
-    /// Start the drill's own server with this provider file; repeatable
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["url", "demo"])]
-    pub(super) provider: Vec<PathBuf>,
     /// Exit with 1 for this verdict too
-    #[arg(long, value_name = "VERDICT", value_parser = ["lost"])]
+    #[arg(long, value_name = "VERDICT", value_parser = ["lost"], help_heading = "Verdict")]
     pub(super) fail_on: Option<String>,
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = "Verdict")]
     pub(super) accept: AcceptOptions,
-    /// The most scenarios at one time, where their calls can be told apart
-    #[arg(long, value_name = "COUNT", default_value_t = JOBS, value_parser = RangedU64ValueParser::<usize>::from(1..=256))]
-    pub(super) jobs: usize,
-    /// How long a call is held for its client to time out
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration)]
-    pub(super) hold_limit: Duration,
     /// What finishes jobs that were left unfinished, 'POST URL', a command or an n8n workflow file; it runs twice after each job
-    #[arg(long, value_name = "WHAT")]
+    #[arg(long, value_name = "WHAT", help_heading = "Queues and workers")]
     pub(super) sweep: Option<String>,
     /// The body for --sweep 'POST URL', or the event for a sweeper in a workflow file
-    #[arg(long, value_name = "BODY")]
+    #[arg(long, value_name = "BODY", help_heading = "Queues and workers")]
     pub(super) sweep_data: Option<String>,
     /// A command that kills your worker, to see what it does after a crash
-    #[arg(long, value_name = "COMMAND", conflicts_with = "demo")]
+    #[arg(
+        long,
+        value_name = "COMMAND",
+        conflicts_with = "demo",
+        help_heading = "Queues and workers"
+    )]
     pub(super) worker_kill: Option<String>,
     /// A command that starts it again, with the variables of `ackdrop env`; if it goes on, it ends with the drill
-    #[arg(long, value_name = "COMMAND", requires = "worker_kill")]
+    #[arg(
+        long,
+        value_name = "COMMAND",
+        requires = "worker_kill",
+        help_heading = "Queues and workers"
+    )]
     pub(super) worker_start: Option<String>,
-    /// Let the drill's processes connect to this web or mail port, such as a local service's, or to `all`; repeatable
-    #[arg(long, value_name = "PORT")]
-    pub(super) allow_port: Vec<AllowedPort>,
-    /// How long nothing must come until a run is over; longer than your longest wait between two tries
-    #[arg(long, value_name = "TIME", default_value = "6s", value_parser = duration)]
+    /// Do not let the scripted model call a tool again after that tool met a fault
+    #[arg(long, help_heading = "Agents")]
+    pub(super) no_model_retry: bool,
+    /// Let the scripted model call only this tool, instead of all that it is offered; repeatable
+    #[arg(long, value_name = "NAME", help_heading = "Agents")]
+    pub(super) model_tool: Vec<String>,
+    /// A run is over when no call has come for this long; set it above your longest wait between two tries
+    #[arg(long, value_name = "TIME", default_value = "6s", value_parser = duration, help_heading = "Timing")]
     pub(super) quiet: Duration,
+    /// How long a call is held for its client to time out
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration, help_heading = "Timing")]
+    pub(super) hold_limit: Duration,
     /// How long one run may take
-    #[arg(long, value_name = "TIME", default_value = "2m", value_parser = duration)]
+    #[arg(long, value_name = "TIME", default_value = "2m", value_parser = duration, help_heading = "Timing")]
     pub(super) timeout: Duration,
-    #[command(flatten)]
+    /// The most scenarios at one time, where their calls can be told apart
+    #[arg(long, value_name = "COUNT", default_value_t = JOBS, value_parser = RangedU64ValueParser::<usize>::from(1..=256), help_heading = "Timing")]
+    pub(super) jobs: usize,
+    #[command(flatten, next_help_heading = "n8n workflow files")]
     pub(super) file: FileOptions,
+    /// Start the drill's own server with the objects of this TOML or JSON file, such as the unique columns of a table
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["url", "demo"], help_heading = "Server")]
+    pub(super) seed: Option<String>,
+    /// Start the drill's own server with this provider file; repeatable
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["url", "demo"], help_heading = "Server")]
+    pub(super) provider: Vec<PathBuf>,
+    /// Let the drill's processes connect to this web or mail port, such as a local service's, or to `all`; repeatable
+    #[arg(long, value_name = "PORT", help_heading = "Server")]
+    pub(super) allow_port: Vec<AllowedPort>,
+    #[command(flatten, next_help_heading = "Server")]
+    pub(super) target: SuiteTarget,
     /// Write the report as one HTML file, to read or to send
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "Reports")]
     pub(super) html: Option<PathBuf>,
     /// Draw the result as a badge, for a README or a shop's page
-    #[arg(long, value_name = "FILE.svg")]
+    #[arg(long, value_name = "FILE.svg", help_heading = "Reports")]
     pub(super) badge: Option<PathBuf>,
     /// Write the report for a CI server
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "Reports")]
     pub(super) junit: Option<PathBuf>,
     /// Write a summary in Markdown, for a pull request
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = "Reports")]
     pub(super) markdown: Option<PathBuf>,
-    #[command(flatten)]
-    pub(super) target: SuiteTarget,
     /// The arguments of `ackdrop fix`, if that is the command.
     #[arg(skip)]
     pub(super) fix: Option<Fix>,

@@ -10,10 +10,9 @@ use clap::{Args as _, FromArgMatches as _};
 use super::arguments::{Drill, Drilled};
 use crate::cli::assert::junit::{self, Case};
 use crate::cli::{CommandError, CommandOutcome, Console};
-use crate::drill::outcome::DrillOutcome;
+use crate::drill::outcome::{DrillOutcome, Exit};
 use crate::drill::report;
 use crate::drill::set::{DrillSet, Subject};
-use crate::drill::verdict::Verdict;
 use crate::input;
 use crate::ledger::secrets;
 use crate::terminal::printable_lines;
@@ -48,12 +47,10 @@ impl Drill {
         if let Some(file) = &self.html {
             console.say(&format!("Report:  {}", file.display()));
         }
-        if set.has_failure() {
-            Ok(CommandOutcome::Failure)
-        } else if set.verdict() == Verdict::Inconclusive {
-            Err(CommandError::Usage("the drill is inconclusive".to_owned()))
-        } else {
-            Ok(CommandOutcome::Success)
+        match set.exit() {
+            Exit::Failure => Ok(CommandOutcome::Failure),
+            Exit::Inconclusive => Err(CommandError::Usage("the drill is inconclusive".to_owned())),
+            Exit::Success => Ok(CommandOutcome::Success),
         }
     }
 

@@ -87,7 +87,7 @@ impl Progress {
                 );
                 writeln!(
                     err,
-                    "It makes {calls}. Now {runs}, with something going wrong in each: about {seconds} s. Ctrl+C ends it early."
+                    "It makes {calls}. Now {runs}, with something going wrong in each: about {seconds} s. Their results may add more. Ctrl+C ends it early."
                 )?;
                 String::new()
             }

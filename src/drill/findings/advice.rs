@@ -33,7 +33,7 @@ pub(crate) fn for_duplicate(
     all: &[&ScenarioResult],
     by_node: NodeAdvice,
 ) -> (String, Option<String>) {
-    let (event, effect) = (&outcome.event, &duplicate.repeat);
+    let (job, effect) = (outcome.job_name(), &duplicate.repeat);
     let nodes = duplicate.call.map_or(&[][..], |call| &outcome.names[call].nodes);
     let place = effect
         .request
@@ -54,19 +54,22 @@ pub(crate) fn for_duplicate(
     let fix = match cause {
         _ if let Some(fix) = by_node.fix => {
             let key = (!effect.is_modelled())
-                .then(|| format!("If the service takes an idempotency key, make one from the {event} instead."));
+                .then(|| format!("If the service takes an idempotency key, make one from the {job} instead."));
             own.into_iter()
                 .chain(key)
                 .fold(fix, |fix, more| format!("{fix} {more}"))
         }
+        Cause::InBaseline if outcome.baseline.redelivered.is_some() => format!(
+            "Report success once the work is done. Also claim the {job} in a database first, because any sender can repeat an event."
+        ),
         Cause::InBaseline => {
-            "Send it once. If both are meant, give each a key of its own that is made from the event.".to_owned()
+            format!("Send it once. If both are meant, give each a key of its own that is made from the {job}.")
         }
         Cause::NoKey | Cause::NewKey => {
             let lead = match cause {
-                Cause::NoKey => format!("Send a key in {place}, made from the {event} and the same on every try."),
+                Cause::NoKey => format!("Send a key in {place}, made from the {job} and the same on every try."),
                 _ => {
-                    format!("Make the key in {place} from the {event}. A random one, as SDKs make, ends with the try.")
+                    format!("Make the key in {place} from the {job}. An SDK's own key is random, so the next run of the job has another.")
                 }
             };
             if outcome.is_n8n() && effect.key().is_none() && !by_node.can_send_key {
@@ -81,39 +84,39 @@ pub(crate) fn for_duplicate(
         }
         Cause::Fallback => format!("Fall back only if the first provider cannot have got the request, and {tell}."),
         Cause::ModelRetry if effect.enforces_key => {
-            format!("Let the tool send a key in {place}, made from the {event} and not by the model.")
+            format!("Let the tool send a key in {place}, made from the {job} and not by the model.")
         }
         Cause::ModelRetry => {
-            format!("Let the tool claim the {event} in a database first, and do nothing if it is called again; {tell}.")
+            format!("Let the tool claim the {job} in a database first, and do nothing if it is called again; {tell}.")
         }
         Cause::Race => "Runs share state, such as an outbox. Let each run claim its rows in one atomic step, and send only those that it has won.".to_owned(),
         Cause::FailedRead => "A read that fails does not show that nothing is there. End the job with an error instead.".to_owned(),
         Cause::ExpiredKey => format!(
-            "A key protects only while the provider keeps it. Claim the {event} in a database before the call, and {tell}."
+            "A key protects only while the provider keeps it. Claim the {job} in a database before the call, and {tell}."
         ),
         Cause::RejectedRecipient => "Send again only to the recipients that the server rejected.".to_owned(),
-        Cause::ShortMemory => format!("Remember each {event} under a unique key, and look it up by that key, not among the latest."),
+        Cause::ShortMemory => format!("Remember each {job} under a unique key, and look it up by that key, not among the latest."),
         Cause::LaterWork => "Pay the same invoice again, or void it before you make another.".to_owned(),
         Cause::Retry if let Some(own) = &own => own.clone(),
         _ if is_sql && effect.change.kind == "row" => {
             format!(
-                "Give the row a unique key that is made from the {event}, and insert it with ON CONFLICT DO NOTHING."
+                "Give the row a unique key that is made from the {job}, and insert it with ON CONFLICT DO NOTHING."
             )
         }
         _ if is_sql => format!(
-            "Record the {event} under a unique key in the same transaction, and skip the update if it is there."
+            "Record the {job} under a unique key in the same transaction, and skip the update if it is there."
         ),
         _ if !effect.adds_up() => {
-            format!("Make the id in its path from the {event}, so that a retry names the same thing.")
+            format!("Make the id in its path from the {job}, so that a retry names the same thing.")
         }
         _ if effect.change.kind == "delivery" => {
             format!(
-                "Send a webhook-id header that is made from the {event}, and let the receiver skip an id that it has seen."
+                "Send a webhook-id header that is made from the {job}, and let the receiver skip an id that it has seen."
             )
         }
         Cause::Retry if !effect.is_modelled() => {
             format!(
-                "If the service takes an idempotency key, make one from the {event}. If not, claim the call in a database first, never retry it, and {tell}."
+                "If the service takes an idempotency key, make one from the {job}. If not, claim the call in a database first, never retry it, and {tell}."
             )
         }
         Cause::Retry => {
@@ -152,7 +155,7 @@ pub(crate) fn for_duplicate(
 
 /// Returns the part of a guard that is missing, as the scenarios that pass show it.
 fn guard(outcome: &DrillOutcome, failed: &[&ScenarioResult]) -> String {
-    let event = &outcome.event;
+    let job = outcome.job_name();
     let duplicates = failed.iter().flat_map(|result| &result.judgement.duplicates);
     let calls: Vec<_> = duplicates.filter_map(|duplicate| duplicate.call).collect();
     let passes = |wanted: &dyn Fn(Redelivery) -> bool| {
@@ -186,10 +189,10 @@ fn guard(outcome: &DrillOutcome, failed: &[&ScenarioResult]) -> String {
             "Make the check and its record one atomic step before the send, such as an insert under a unique key. {review}"
         ),
         (false, true) => format!(
-            "The lock ends with the run. Also record each send of the {event} for good, before it is made. {review}"
+            "The lock ends with the run. Also record each send of the {job} for good, before it is made. {review}"
         ),
         (false, false) => {
-            format!("Before each send, claim it in a database under a unique key made from the {event}. {review}")
+            format!("Before each send, claim it in a database under a unique key made from the {job}. {review}")
         }
     }
 }
@@ -228,7 +231,8 @@ pub(crate) fn for_loss(outcome: &DrillOutcome, result: &ScenarioResult, loss: Lo
             why: numbered(&history(outcome, result, None)),
             fix: if result.name.scenario.has_two_events() {
                 format!(
-                    "A lock, key or claim may be too coarse. Make it from the {event}, or end with an error if it is taken."
+                    "A lock, key or claim may be too coarse. Make it from the {}, or end with an error if it is taken.",
+                    outcome.job_name()
                 )
             } else {
                 "Do not swallow the error: tell a person, or end the job with an error.".to_owned()

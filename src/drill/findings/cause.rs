@@ -161,6 +161,13 @@ pub(crate) fn evidence(outcome: &DrillOutcome, result: &ScenarioResult, duplicat
         TryReason::First => "the workflow",
     };
     let how = match cause {
+        Cause::InBaseline if let Some(end) = run.first_end().filter(|_| outcome.baseline.redelivered.is_some()) => {
+            return format!(
+                "Even without a fault, the workflow sends {it} and then fails ({}). The {} is delivered again, and the call is repeated.",
+                end.summary(),
+                outcome.event
+            );
+        }
         Cause::InBaseline if result.is_unsteady => {
             return format!("After the scenarios, the workflow sends {it} again for an event without any fault.");
         }

@@ -12,6 +12,15 @@ pub(crate) const HANDSHAKE_FIX: &str = "Let the client trust ackdrop's certifica
      Some clients need a setting of their own, such as curl.cainfo in PHP. Also check that the client uses TLS only on ports that have it.";
 
 pub(crate) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: &Doubt) -> Advice {
+    let mut advice = for_kind(outcome, result, doubt);
+    if result.name.is_extended() && advice.assume.is_none() {
+        let scenario = result.name.last().name;
+        advice.fix += &format!(" If this scenario does not apply to you, add --skip {scenario}.");
+    }
+    advice
+}
+
+fn for_kind(outcome: &DrillOutcome, result: &ScenarioResult, doubt: &Doubt) -> Advice {
     let story = outcome.story(result.name);
     let advice = |title: &str, why: String, fix: &str| Advice {
         title: title.to_owned(),
@@ -66,6 +75,11 @@ pub(crate) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: 
             "The worker did not come back",
             text.clone(),
             "Check that --worker-kill kills the worker at once (kill -9), and that --worker-start starts it.",
+        ),
+        Doubt::JobNotRetried if result.name.faulted_call().is_none() => advice(
+            "Work is still missing",
+            format!("When {story}, some work is not done by the end of the run. A later retry may still do it."),
+            "Shorten the retry delay of your queue or sweeper for the drill, or raise --quiet.",
         ),
         Doubt::JobNotRetried => {
             let call = result.name.faulted_call().unwrap_or_default();
@@ -192,11 +206,20 @@ pub(crate) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: 
                 advice("A retry and an alert cannot be told apart", why, &fix),
             )
         }
-        Doubt::NothingTried => advice(
-            "No scenario was tried",
-            "The chosen scenarios found no place in this workflow, or proved nothing.".to_owned(),
-            "Choose another one with --only, or run the whole drill.",
-        ),
+        Doubt::RepeatedNotice(endpoint) => {
+            let endpoint = with_wildcards(endpoint);
+            let why = format!(
+                "When {story}, the same message goes out more than once ({endpoint}). That is harmless for your staff, but a duplicate for a buyer."
+            );
+            let fix = format!(
+                "Claim the message before it is sent, once for each decline. To have it count as a duplicate: {}.",
+                flag(Assumed::Retry, endpoint.clone())
+            );
+            Advice {
+                assume: Some(flag(Assumed::Alert, endpoint)),
+                ..advice("One decline leads to the same message twice", why, &fix)
+            }
+        }
         Doubt::Stopped => advice(
             "The drill was stopped",
             "It was still watching for late calls.".to_owned(),
@@ -210,7 +233,7 @@ pub(crate) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: 
             advice(
                 "Two equal calls may both be meant",
                 why,
-                "If they are, put the event's id into each key. If not, send only one.",
+                "If they are, put the order's id into each key. If not, send only one.",
             )
         }
         Doubt::Blocked(calls) => Advice {
@@ -255,7 +278,7 @@ pub(crate) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: 
 }
 
 /// Replaces the ids in an endpoint by `*`, so that it stands for the same call in every run.
-fn with_wildcards(endpoint: &str) -> String {
+pub(super) fn with_wildcards(endpoint: &str) -> String {
     let is_id = |part: &str| part.len() > 6 && part.contains(|c: char| c.is_ascii_digit());
     let parts = endpoint.split('/').enumerate();
     let parts: Vec<_> = parts

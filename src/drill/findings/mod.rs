@@ -4,6 +4,7 @@ pub(crate) mod accept;
 mod advice;
 mod cause;
 mod doubt_advice;
+mod gap_advice;
 mod history;
 
 use std::mem::{Discriminant, discriminant};
@@ -11,8 +12,10 @@ use std::mem::{Discriminant, discriminant};
 pub(crate) use self::advice::{Advice, capitalized};
 pub(crate) use self::cause::{Cause, cause, evidence};
 pub(crate) use self::doubt_advice::HANDSHAKE_FIX;
+pub(crate) use self::gap_advice::OUTSIDE_SCOPE_FIX;
+use super::acceptance::Occurrence;
 use super::observed::{Repeat, RepeatKind, TryReason};
-use super::outcome::DrillOutcome;
+use super::outcome::{DrillOutcome, Gap};
 use super::scenario::{Injection, Redelivery, Scenario, ScenarioName};
 use super::target::Target;
 use super::verdict::{Doubt, Duplicate, Loss, ScenarioResult, Verdict};
@@ -33,8 +36,28 @@ pub(crate) struct Finding {
     pub(crate) scenarios: Vec<ScenarioName>,
     /// The two calls of the example, if it is a duplicate.
     pub(crate) repeat: Option<Repeat>,
-    /// The stable names of its duplicates: all of an accepted finding, and otherwise those that are not accepted.
-    pub(crate) names: Vec<String>,
+    /// Its duplicates: all of an accepted finding, and otherwise those that are not accepted.
+    pub(crate) occurrences: Vec<Occurrence>,
+}
+
+impl Finding {
+    /// Returns the stable names of its duplicates.
+    pub(crate) fn names(&self) -> Vec<String> {
+        distinct(self.occurrences.iter().map(|one| one.name.clone()))
+    }
+
+    pub(crate) fn of_gap(outcome: &DrillOutcome, gap: Gap) -> Self {
+        Self {
+            verdict: Verdict::Inconclusive,
+            category: Category::default(),
+            calls: Vec::new(),
+            advice: gap_advice::for_gap(outcome, gap),
+            history: Vec::new(),
+            scenarios: vec![ScenarioName::BASELINE],
+            repeat: None,
+            occurrences: Vec::new(),
+        }
+    }
 }
 
 /// What the scenarios of one finding have in common.
@@ -50,6 +73,14 @@ enum Key {
 type Case<'o> = (&'o ScenarioResult, Option<&'o Duplicate>);
 
 pub(crate) fn findings(outcome: &DrillOutcome) -> Vec<Finding> {
+    let mut findings = findings_of_runs(outcome);
+    findings.extend(outcome.gaps().map(|gap| Finding::of_gap(outcome, gap)));
+    findings.sort_by_key(|finding| finding.verdict);
+    findings
+}
+
+/// Returns the findings that have a run as their example.
+pub(crate) fn findings_of_runs(outcome: &DrillOutcome) -> Vec<Finding> {
     let mut groups: Vec<(Key, Vec<Case<'_>>)> = Vec::new();
     for result in &outcome.results {
         for (key, duplicate) in keys(outcome, result) {
@@ -187,9 +218,9 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
         .iter()
         .map(|call| outcome.baseline.main_effect(*call).change.category);
     let own = duplicate.map(|duplicate| duplicate.first.change.category);
-    let names = cases.iter().filter_map(|(_, duplicate)| *duplicate).flat_map(|one| {
-        let is_shown = |name: &&String| one.is_accepted || !outcome.accepted.contains_key(*name);
-        one.names.iter().filter(is_shown).cloned()
+    let occurrences = cases.iter().filter_map(|(_, duplicate)| *duplicate).flat_map(|one| {
+        let all = one.occurrences.iter();
+        all.filter(|occurrence| one.is_accepted || !accept::is_covered(outcome, occurrence))
     });
     Finding {
         verdict: match key {
@@ -204,7 +235,7 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
         history: history::history(outcome, example, duplicate),
         scenarios,
         repeat,
-        names: distinct(names),
+        occurrences: occurrences.cloned().collect(),
     }
 }
 

@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use super::DrillOutcome;
 use crate::drill::observed::Request;
 use crate::drill::scenario::{Injection, ScenarioName};
-use crate::drill::verdict::{Blockage, Doubt, ScenarioResult, Verdict};
-use crate::drill::wording::{and, times};
+use crate::drill::verdict::{Blockage, Doubt, ScenarioResult};
+use crate::drill::wording::times;
 
 impl DrillOutcome {
     /// Returns the first call that the latest closing run did not make.
@@ -20,18 +20,14 @@ impl DrillOutcome {
     /// Blames the scenario after which events no longer get through. Returns a doubt if the closing runs raise one.
     pub(crate) fn judge_closing_runs(&mut self) -> Option<Doubt> {
         let Some(call) = self.blocked_call() else {
-            let mut basic = self
+            return self
                 .closing_runs
                 .iter()
-                .filter(|closing| !self.follows_extended(closing));
-            return basic.find_map(|closing| self.unexplained_surplus(closing));
+                .find_map(|closing| self.unexplained_surplus(closing));
         };
-        let doubt = self.blame_for_blockage(call)?;
-        if !self.follows_extended(self.closing_runs.last()?) {
-            return Some(doubt);
-        }
-        self.omit("an event after the extended scenarios", "it did not get through");
-        None
+        // The drill does not go on once events no longer get through.
+        self.blocked.append(&mut self.pending);
+        self.blame_for_blockage(call)
     }
 
     fn blame_for_blockage(&mut self, call: usize) -> Option<Doubt> {
@@ -44,7 +40,7 @@ impl DrillOutcome {
         let Some(mut cause) = suspects.first().copied().cloned() else {
             let name = self.names[call].phrase();
             let text = format!("A last {} without a fault did not make {name}.", self.event);
-            return (self.verdict() != Verdict::Inconclusive).then_some(Doubt::Varies(text));
+            return Some(Doubt::Varies(text));
         };
         let others = suspects
             .iter()
@@ -55,7 +51,7 @@ impl DrillOutcome {
             other_suspects: others.collect(),
         });
         cause.judge_again(&self.baseline);
-        self.omit_blocked_runs(call, &cause);
+        self.set_aside_blocked_runs(call, &cause);
         self.add(cause);
         None
     }
@@ -80,7 +76,7 @@ impl DrillOutcome {
     /// Returns the scenarios after which no event came as far as a call, the likeliest cause first.
     fn suspects(&self, call: usize) -> Vec<&ScenarioResult> {
         let all = || {
-            let earlier = self.superseded.iter().chain(&self.undecided).chain(&self.closing_runs);
+            let earlier = self.superseded.iter().chain(&self.closing_runs);
             self.results
                 .iter()
                 .chain(earlier)
@@ -101,8 +97,8 @@ impl DrillOutcome {
         suspects
     }
 
-    /// Lists as not tried the scenarios that the blockage kept from a call. They would otherwise take the blame.
-    fn omit_blocked_runs(&mut self, call: usize, cause: &ScenarioResult) {
+    /// Takes out of the results the scenarios that the blockage kept from a call. They would otherwise take the blame.
+    fn set_aside_blocked_runs(&mut self, call: usize, cause: &ScenarioResult) {
         let is_blocked = |result: &&ScenarioResult| {
             let is_affected = !result.run.fired || result.run.ended > cause.run.began;
             let is_other = result.name != cause.name && result.name != ScenarioName::BASELINE;
@@ -114,13 +110,8 @@ impl DrillOutcome {
             .filter(is_blocked)
             .map(|result| result.name)
             .collect();
-        if !blocked.is_empty() {
-            self.results.retain(|result| !blocked.contains(&result.name));
-            let names: Vec<_> = blocked.iter().map(ToString::to_string).collect();
-            let why = format!("no {} got through after {}", self.event, cause.name);
-            self.omitted.push((and(&names), why));
-            self.blocked = blocked;
-        }
+        self.results.retain(|result| !blocked.contains(&result.name));
+        self.blocked.splice(0..0, blocked);
     }
 
     /// Returns a doubt if a closing run has a call twice, and calls do not show their run. One may be the work that the run before has left.
@@ -132,7 +123,7 @@ impl DrillOutcome {
             .filter(|_| !self.baseline.is_marked)?;
         let is_explained = |call: usize| {
             let mut duplicates = self.results.iter().flat_map(|result| &result.judgement.duplicates);
-            previous.judgement.missing.contains(&call) || duplicates.any(|known| known.call == Some(call))
+            previous.judgement.counts[call] == 0 || duplicates.any(|known| known.call == Some(call))
         };
         let mut duplicates = closing.judgement.duplicates.iter();
         let surplus = duplicates.find(|duplicate| duplicate.call.is_some_and(|call| !is_explained(call)))?;

@@ -1,11 +1,11 @@
-//! What the extended scenarios add to a drill: the providers' later work, and what could not be decided. Pure functions.
+//! What the extended scenarios add to a drill: the providers' later work, and the faults that met no call. Pure functions.
 
 use std::sync::Arc;
 
 use super::DrillOutcome;
 use crate::drill::observed::{Request, Run};
 use crate::drill::scenario::ScenarioName;
-use crate::drill::verdict::{Doubt, Duplicate, Effect, Judgement, ScenarioResult, Verdict, state};
+use crate::drill::verdict::{Duplicate, Effect, Judgement, ScenarioResult, state};
 
 impl DrillOutcome {
     /// Judges the runs once the days have passed. The result shows the first run for which a provider has collected too much.
@@ -58,34 +58,16 @@ impl DrillOutcome {
         }
     }
 
-    /// Takes out of the verdict each extended scenario that proved nothing.
-    pub(super) fn set_aside_undecided(&mut self) {
-        let is_undecided =
-            |result: &mut ScenarioResult| result.name.is_extended() && result.verdict() == Verdict::Inconclusive;
-        for result in self.results.extract_if(.., is_undecided) {
+    /// Takes out of the verdict each extended scenario whose fault met no call: this workflow cannot have it.
+    pub(super) fn set_aside_unfired(&mut self) {
+        let is_unfired =
+            |result: &mut ScenarioResult| result.is_unfired_extended() && result.repeats().next().is_none();
+        for result in self.results.extract_if(.., is_unfired) {
             // Its second fault was planned for a read of another run, or for a pause that only a busy machine had caused.
-            let has_no_place = result.run.fired && result.judgement.doubt == Some(Doubt::NotFired);
-            if !(has_no_place && result.name.second.is_some() && self.is_whole) {
-                self.undecided.push(result);
+            let was_misplanned = result.run.fired && result.name.second.is_some() && self.is_whole;
+            if !was_misplanned {
+                self.unfired.push(result);
             }
         }
-    }
-
-    /// Lists as not tried the extended scenarios that have not run.
-    pub(crate) fn give_up_extended(&mut self, why: &str) {
-        let left: Vec<_> = self.pending.extract_if(.., |name| name.is_extended()).collect();
-        for name in left {
-            self.omit(name.last().name, why);
-        }
-    }
-
-    /// Returns whether an extended scenario ran before a closing run.
-    pub(super) fn follows_extended(&self, closing: &ScenarioResult) -> bool {
-        let mut extended = self
-            .results
-            .iter()
-            .chain(&self.undecided)
-            .filter(|result| result.name.is_extended());
-        extended.any(|result| result.has_own_time() && result.run.began < closing.run.began)
     }
 }

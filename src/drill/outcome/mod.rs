@@ -2,6 +2,8 @@
 
 mod call_names;
 mod closing;
+mod decision;
+mod descriptions;
 mod extended;
 pub(crate) mod model;
 mod names;
@@ -17,14 +19,16 @@ use time::OffsetDateTime;
 use time::macros::format_description;
 
 pub(crate) use self::call_names::{MAX_SINGLE_CALLS, call_names, tell_apart};
+pub(crate) use self::decision::{Exit, Gap};
 pub(crate) use self::names::CallName;
 pub(crate) use self::network::{DirectConnections, blocked_note};
+use super::acceptance::AcceptedEntries;
 use super::observed::{NodeAdvice, Repeat, Request, Run, TryReason};
 use super::options::DrillOptions;
-use super::scenario::{ScenarioName, Step};
+use super::scenario::ScenarioName;
 use super::target::{TargetSummary, TargetTraits};
-use super::verdict::{Baseline, Doubt, Duplicate, ScenarioResult, Verdict, judge_baseline};
-use super::wording::distinct;
+use super::verdict::{Baseline, Doubt, Duplicate, Effect, ScenarioResult, Verdict, judge_baseline};
+use crate::ledger::summary::Transport;
 
 /// The result of a drill, also of one that is under way.
 #[derive(Clone, Debug, Default)]
@@ -38,17 +42,21 @@ pub(crate) struct DrillOutcome {
     pub(crate) results: Vec<ScenarioResult>,
     /// The results whose scenario was run again.
     pub(crate) superseded: Vec<ScenarioResult>,
-    /// The extended scenarios that proved nothing. They count as not tried.
-    pub(crate) undecided: Vec<ScenarioResult>,
+    /// The extended scenarios whose fault found no call to meet. They count as not tried.
+    pub(crate) unfired: Vec<ScenarioResult>,
     /// What providers did later for the baseline, once days have passed.
     pub(crate) later_in_baseline: Option<Vec<Arc<Request>>>,
     /// The runs without a fault that followed the scenarios, the latest last.
     pub(crate) closing_runs: Vec<ScenarioResult>,
+    /// The scenarios that the drill announced at its start.
+    pub(crate) planned: Vec<ScenarioName>,
     /// The scenarios that were planned and have not run.
     pub(crate) pending: Vec<ScenarioName>,
     /// The scenarios whose event did not get through, because of what an earlier one had left behind.
     pub(crate) blocked: Vec<ScenarioName>,
-    /// What was left out, each with the reason.
+    /// What the workflow wrote in other scopes than the drill's.
+    pub(crate) outside_scope: Vec<Effect>,
+    /// What was left out, each with the reason and, where there is one, the remedy.
     pub(crate) omitted: Vec<(String, String)>,
     /// What the verdict takes for granted about a model that calls tools.
     pub(crate) model_assumptions: Vec<String>,
@@ -63,8 +71,6 @@ pub(crate) struct DrillOutcome {
     /// The addresses for which a TLS handshake failed only after the baseline.
     pub(crate) failed_handshakes: Vec<String>,
     pub(crate) fails_on_lost: bool,
-    /// Whether the user has named the scenarios, so that an extended one fails the drill as any other does.
-    pub(crate) has_named_scenarios: bool,
     /// Whether the clock advanced before each try of a job but the first.
     pub(crate) has_delayed_retries: bool,
     /// How long the drill watched for late calls. None if nothing could call once the command's processes had ended.
@@ -88,8 +94,9 @@ pub(crate) struct DrillOutcome {
     pub(crate) unreached: Vec<String>,
     /// The command that repairs its duplicates, if there is one.
     pub(crate) fix_command: String,
-    /// The names of the duplicates that the user accepts, each with its reason, which may be empty.
-    pub(crate) accepted: BTreeMap<String, String>,
+    pub(crate) accepted: AcceptedEntries,
+    /// Whether the drill went on after each duplicate, because the user may accept it.
+    pub(crate) may_accept: bool,
     /// The accepted names that no drill of the command has found. Only the first drill of a set has them.
     pub(crate) unmatched: Vec<String>,
     /// What the names of its duplicates begin with.
@@ -104,9 +111,9 @@ impl DrillOutcome {
         mut omitted: Vec<(String, String)>,
     ) -> Self {
         omitted.extend(model::omission(options, &baseline));
-        let why = "only the first event led to it, so the events may share a customer";
-        let only_at_first = baseline.only_at_first.iter();
-        omitted.extend(only_at_first.map(|effect| (CallName::of_effect(effect, "").phrase(), why.to_owned())));
+        let why = "only the first event created it, and later events use it";
+        let set_up = baseline.set_up_by_first.iter();
+        omitted.extend(set_up.map(|effect| (CallName::of_effect(effect, "").phrase(), why.to_owned())));
         let mut names = call_names(&baseline);
         for (name, call) in names.iter_mut().zip(&baseline.calls) {
             *name = name.clone().without_samples(options.traits().sample_hosts);
@@ -122,10 +129,10 @@ impl DrillOutcome {
             event: options.traits().event_name.clone(),
             direct: DirectConnections::of(options, baseline.is_async),
             model_assumptions: model::assumptions(options, &baseline),
-            has_named_scenarios: !options.only.is_empty(),
             has_delayed_retries: !baseline.is_async && options.delay_before(retry).is_some(),
             baseline,
             names,
+            planned: pending.clone(),
             pending,
             omitted,
             is_whole: options.only.is_empty() && options.skip.is_empty(),
@@ -136,6 +143,7 @@ impl DrillOutcome {
             date: today(),
             target: options.traits().clone(),
             accepted: options.accepted.clone(),
+            may_accept: options.may_accept,
             name_prefix: options.name_prefix.clone(),
             ..Self::default()
         };
@@ -165,18 +173,12 @@ impl DrillOutcome {
     }
 
     /// Draws the conclusions that need all runs, and returns the doubt that the closing runs raise.
-    pub(crate) fn conclude(&mut self, has_ended: bool) -> Option<Doubt> {
+    pub(crate) fn conclude(&mut self) -> Option<Doubt> {
         self.restore_duplicates();
         self.judge_later_work();
-        if has_ended {
-            self.give_up_extended("an earlier scenario kept the drill from going on");
-        }
-        self.set_aside_undecided();
         let doubt = self.judge_closing_runs();
-        self.set_aside_undecided();
-        // What `--only` names may have had no place in this workflow, and a pass needs evidence.
-        let has_seen_nothing = self.results.is_empty() && self.warnings.is_empty() && !self.undecided.is_empty();
-        doubt.or((self.has_named_scenarios && has_seen_nothing).then_some(Doubt::NothingTried))
+        self.set_aside_unfired();
+        doubt
     }
 
     /// Lists something as not tried.
@@ -244,11 +246,14 @@ impl DrillOutcome {
             result.judge_again(&baseline);
         }
         let runs: Vec<_> = self.results.iter().map(|result| &result.run).collect();
-        let mut result = ScenarioResult::judged(
-            ScenarioName::BASELINE,
-            judge_baseline(&baseline, &runs),
-            baseline.run.clone(),
-        );
+        let mut result = match baseline.redelivered.clone() {
+            Some(run) => ScenarioResult::new(&baseline, ScenarioName::BASELINE, run),
+            None => ScenarioResult::judged(
+                ScenarioName::BASELINE,
+                judge_baseline(&baseline, &runs),
+                baseline.run.clone(),
+            ),
+        };
         let has_duplicate = |closing: &&ScenarioResult| {
             let mut duplicates = closing.judgement.duplicates.iter();
             duplicates.any(|duplicate| duplicate.call.is_some() && closing.owns(duplicate))
@@ -294,27 +299,28 @@ impl DrillOutcome {
         self.results.iter().find(|result| result.name == name)
     }
 
-    pub(crate) fn verdict(&self) -> Verdict {
-        let unfinished = (!self.pending.is_empty()).then_some(Verdict::Inconclusive);
-        let verdicts = self.results.iter().map(ScenarioResult::verdict).chain(unfinished);
-        verdicts.min().unwrap_or(Verdict::Safe)
+    /// Iterates over the duplicates of all results.
+    pub(crate) fn duplicates(&self) -> impl Iterator<Item = &Duplicate> {
+        self.results.iter().flat_map(|result| &result.judgement.duplicates)
     }
 
-    /// Returns the accepted names that the drill has found.
-    pub(crate) fn accepted_names(&self) -> Vec<String> {
-        let duplicates = self.results.iter().flat_map(|result| &result.judgement.duplicates);
-        let names = duplicates.flat_map(|duplicate| &duplicate.names);
-        distinct(names.filter(|name| self.accepted.contains_key(*name)).cloned())
+    /// Returns whether a database was behind a relay, so that the drill saw its writes.
+    pub(crate) fn has_watched_database(&self) -> bool {
+        let runs = self
+            .results
+            .iter()
+            .map(|result| &result.run)
+            .chain([&self.baseline.run]);
+        let mut requests = runs.flat_map(|run| &run.requests);
+        requests.any(|request| request.summary.transport == Transport::Sql)
     }
 
-    /// Returns whether a result makes the drill exit with 1, unless the drill is inconclusive.
-    pub(crate) fn is_failure(&self, result: &ScenarioResult) -> bool {
-        let counts_loss = self.fails_on_lost && (!result.name.is_extended() || self.has_named_scenarios);
-        result.verdict() == Verdict::Duplicate || (result.verdict() == Verdict::Lost && counts_loss)
-    }
-
-    pub(crate) fn has_failure(&self) -> bool {
-        self.verdict() != Verdict::Inconclusive && self.results.iter().any(|result| self.is_failure(result))
+    /// Returns what a key or a claim should be made from. That is never the event, because one payment has several.
+    pub(crate) fn job_name(&self) -> &str {
+        match self.event.as_str() {
+            "event" | "request" => "order or payment",
+            name => name,
+        }
     }
 
     /// Returns the number of calls, of scenarios that have run, and of those that have not.
@@ -326,92 +332,17 @@ impl DrillOutcome {
         (self.names.len(), done.count(), self.pending.len())
     }
 
-    /// Returns the number of scenarios whose fault happened as they say.
+    /// Iterates over the scenarios whose fault happened as they say.
+    pub(crate) fn tried_scenarios(&self) -> impl Iterator<Item = ScenarioName> {
+        let results = self.results.iter();
+        let tried = results.filter(|result| result.run.fired && result.untried().is_none());
+        tried
+            .map(|result| result.name)
+            .filter(|name| *name != ScenarioName::BASELINE)
+    }
+
     pub(crate) fn tried(&self) -> usize {
-        let results = self
-            .results
-            .iter()
-            .filter(|result| result.name != ScenarioName::BASELINE);
-        results
-            .filter(|result| result.run.fired && result.untried().is_none())
-            .count()
-    }
-
-    /// Returns whether the result of a scenario depends on the other scenarios.
-    pub(crate) fn needs_whole_drill(&self, name: ScenarioName) -> bool {
-        let is_of_closing_run = |result: &ScenarioResult| {
-            let has_late_doubt = matches!(self.doubt, Some(Doubt::Varies(_) | Doubt::Aborted(_)));
-            name == ScenarioName::BASELINE && (result.is_unsteady || has_late_doubt)
-        };
-        let follows_all =
-            |result: &ScenarioResult| name.scenario.has(Step::OtherEvents) && result.run.other_id.is_none();
-        self.result(name).is_some_and(|result| {
-            result.is_race || result.blockage.is_some() || is_of_closing_run(result) || follows_all(result)
-        })
-    }
-
-    /// Returns the command that repeats the result of a scenario.
-    pub(crate) fn repeat(&self, name: ScenarioName) -> String {
-        match self.arguments.as_str() {
-            "" => String::new(),
-            arguments if self.needs_whole_drill(name) => format!("ackdrop drill {}{arguments}", self.selection),
-            arguments => format!("ackdrop drill {} {arguments}", self.only_flags(name)),
-        }
-    }
-
-    /// Returns the flags that select a scenario, and the one that it continues.
-    pub(crate) fn only_flags(&self, name: ScenarioName) -> String {
-        match self.result(name).and_then(|result| result.continues) {
-            Some(first) => format!("--only {first} --only {name}"),
-            None => format!("--only {name}"),
-        }
-    }
-
-    /// Returns what happens in a scenario, to follow "When".
-    pub(crate) fn story(&self, name: ScenarioName) -> String {
-        let call = name.call.and_then(|call| self.names.get(call)).map(CallName::phrase);
-        let read = name.read.map(|read| self.read_name(read).phrase());
-        let story = name.scenario.story.replace("{event}", &self.event);
-        let story = story.replace("{call}", &call.or(read).unwrap_or_default());
-        match name.second {
-            Some(second) => format!("{story}, and then {}", second.story),
-            None => story,
-        }
-    }
-
-    pub(crate) fn read_name(&self, read: usize) -> CallName {
-        let read = &self.baseline.reads[read];
-        CallName {
-            nodes: read.origin.nodes.clone(),
-            ..CallName::of_read(&read.request, &self.baseline.run.id)
-        }
-    }
-
-    /// Returns the call that stands for another in a finding: the first of its node, operation and kind of effect, or of its group.
-    pub(crate) fn first_like(&self, call: usize) -> usize {
-        let (calls, node) = (&self.baseline.calls, self.names[call].node());
-        let is_same = |other: &usize| {
-            let [own, theirs] = [call, *other].map(|call| &self.baseline.main_effect(call).class);
-            node.is_some()
-                && self.names[*other].node() == node
-                && calls[*other].request.is_like(&calls[call].request)
-                && own == theirs
-        };
-        (0..=call).find(is_same).unwrap_or(calls[call].group)
-    }
-
-    /// Names what exists too often.
-    pub(crate) fn name_of(&self, result: &ScenarioResult, duplicate: &Duplicate) -> CallName {
-        let baseline = &self.baseline;
-        let Some(call) = duplicate
-            .call
-            .filter(|call| baseline.main_effect(*call).class == duplicate.first.class)
-        else {
-            return CallName::of_effect(&duplicate.first, &result.run.id).without_samples(self.target.sample_hosts);
-        };
-        let has_own_name =
-            self.names[call].nodes.is_empty() && baseline.group(baseline.calls[call].group).count() <= MAX_SINGLE_CALLS;
-        self.names[if has_own_name { call } else { self.first_like(call) }].clone()
+        self.tried_scenarios().count()
     }
 
     /// Returns whether advice may name the settings of n8n: the calls say that they come from it, or the drill runs it.

@@ -71,7 +71,7 @@ pub(crate) fn assumptions(options: &DrillOptions, baseline: &Baseline) -> Vec<St
 pub(crate) fn omission(options: &DrillOptions, baseline: &Baseline) -> Option<(String, String)> {
     let why = match options.model_retry {
         true => "its prompt needs {run} on a shared server",
-        false => "--no-model-retry",
+        false => "left out by --no-model-retry",
     };
     let is_left_out = tool_calls(&baseline.run).any(|turn| !turn.may_retry);
     is_left_out.then(|| ("a model that calls a failed tool again".to_owned(), why.to_owned()))

@@ -43,7 +43,7 @@ impl DirectConnections {
                 ""
             };
             Some(format!(
-                "Web and mail ports were closed{open}. Some blocked calls cannot be seen.{outside}"
+                "Direct connections to web and mail ports were blocked{open}. Some clients hide such a call from this report.{outside}"
             ))
         });
         Self {

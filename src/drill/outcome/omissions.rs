@@ -10,18 +10,23 @@ impl DrillOutcome {
     /// Leaves a scenario out if it is pointless, and returns whether it did. For a repair, `drilled` are the nodes of earlier branches.
     pub(crate) fn skip(&mut self, name: ScenarioName, drilled: Option<&BTreeSet<String>>) -> bool {
         let why = drilled.and_then(|nodes| self.not_for_repair(name, nodes));
-        if name.is_extended() && self.target.is_hosted() && self.is_whole && self.repeats_every_call() {
-            self.give_up_extended("every call is repeated without them, too");
-            return true;
-        }
-        let why = why.or_else(|| {
-            self.is_known_crash(name)
-                .then_some("that call is repeated without a crash, too")
-        });
+        let why = why.or_else(|| self.known_to_repeat(name));
         self.omitted.extend(why.map(|why| (name.to_string(), why.to_owned())));
         let is_skipped = why.is_some() || self.is_outwaited(name);
         self.pending.retain(|pending| !is_skipped || *pending != name);
         is_skipped
+    }
+
+    /// Returns why a slow scenario of a hosted target cannot change the verdict. A duplicate that may be accepted is no such reason.
+    fn known_to_repeat(&self, name: ScenarioName) -> Option<&'static str> {
+        if self.may_accept || !self.target.is_hosted() || !self.is_whole {
+            None
+        } else if name.is_extended() && self.repeats_every_call() {
+            Some("every call is repeated without them, too; repair that first")
+        } else {
+            self.is_known_crash(name)
+                .then_some("that call is repeated without a crash, too; repair that first")
+        }
     }
 
     /// Returns whether each call that can happen twice is known to do so.
@@ -53,12 +58,11 @@ impl DrillOutcome {
         (is_drilled && !is_lost_response).then_some("tried in another branch")
     }
 
-    /// Returns whether it is a further kill of a hosted target at a call that is known to repeat.
+    /// Returns whether it is a further kill at a call that is known to repeat.
     fn is_known_crash(&self, name: ScenarioName) -> bool {
-        let is_kill = |name: ScenarioName| name.has_fault(Injection::Kill) && self.target.is_hosted();
+        let is_kill = |name: ScenarioName| name.has_fault(Injection::Kill);
         let mut duplicates = self.results.iter().flat_map(|result| &result.judgement.duplicates);
         is_kill(name)
-            && self.is_whole
             && self.results.iter().any(|result| is_kill(result.name))
             && duplicates.any(|duplicate| duplicate.call == name.call)
     }

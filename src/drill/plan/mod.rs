@@ -74,19 +74,21 @@ impl Plan {
             plan.omit("the time between two ticks", NEEDS_CLOCK);
         }
         if !options.only.is_empty() {
-            plan.omit("all other scenarios", "--only");
+            plan.omit("all other scenarios", "left out by --only");
             return Ok(plan);
         }
         if sampled.len() < baseline.calls.len() {
             let calls = counted(baseline.calls.len() - sampled.len(), "call");
             let why = match nodes {
-                Some(_) => "only the first and the last call of a node are drilled",
-                None => "only the first, a middle and the last of like calls are drilled",
+                Some(_) => "only the first and the last call of a node get faults; --only N:SCENARIO tries call N",
+                None => {
+                    "only the first, a middle and the last of like calls get faults; --only N:SCENARIO tries call N"
+                }
             };
             plan.omit(&calls, why);
         }
         if other_reads > 0 {
-            let why = format!("only {MAX_READS} different reads are drilled");
+            let why = format!("only {MAX_READS} different reads get faults; --only rN:read-fails tries read N");
             plan.omit(&counted(other_reads, "read"), &why);
         }
         Ok(plan)
@@ -103,7 +105,7 @@ impl Plan {
 /// Returns why a drill does not run a scenario that could show something.
 pub(crate) fn why_left_out(options: &DrillOptions, baseline: &Baseline, name: ScenarioName) -> Option<&'static str> {
     if options.skips(name) {
-        return Some("--skip");
+        return Some("left out by --skip");
     }
     let goes_by_node = options.traits().is_hosted() && options.only.is_empty();
     let of_node = || by_node::why_not(options.traits(), baseline, name).filter(|_| goes_by_node);

@@ -7,7 +7,7 @@ use crate::drill::wording::counted;
 use crate::ledger::summary::Transport;
 
 /// Why a drill leaves the clock of a server alone that others may use.
-pub(super) const NEEDS_CLOCK: &str = "needs --advance-clock";
+pub(super) const NEEDS_CLOCK: &str = "needs --advance-clock, which moves the clock of this server's mocks";
 
 /// Returns why a scenario makes no sense at its call or read.
 pub(super) fn inapplicable(options: &DrillOptions, baseline: &Baseline, name: ScenarioName) -> Option<String> {
@@ -52,7 +52,7 @@ pub(super) fn impossible(options: &DrillOptions, baseline: &Baseline, name: Scen
         return (!options.may_advance_clock()).then_some(NEEDS_CLOCK);
     }
     if options.only_warns(name) {
-        return (options.once && *redelivery != Redelivery::Concurrent).then_some("--once");
+        return (options.once && *redelivery != Redelivery::Concurrent).then_some("left out by --once");
     }
     let is_repeat = *fault == Injection::None && matches!(redelivery, Redelivery::Always(_));
     let is_only_redelivery = is_repeat || *redelivery == Redelivery::WhileHeld;
@@ -68,9 +68,9 @@ pub(super) fn impossible(options: &DrillOptions, baseline: &Baseline, name: Scen
     let kills_command = name.has_fault(Injection::Kill) && !options.kills_worker(name);
     let is_own_call = |call: usize| !baseline.is_async && baseline.calls[call].request.id <= baseline.run.ended_after;
     if kills_command && !(target.is_command() && name.faulted_call().is_some_and(is_own_call)) {
-        return Some("needs --worker-kill");
+        return Some("needs --worker-kill, a command that kills your server or worker");
     }
-    (options.once && (is_only_redelivery || kills_command)).then_some("--once")
+    (options.once && (is_only_redelivery || kills_command)).then_some("left out by --once")
 }
 
 /// Returns why a scenario cannot have the other event that it needs.
@@ -81,9 +81,9 @@ fn lacks_other_event(options: &DrillOptions, baseline: &Baseline, scenario: &Sce
     } else if !target.can_come_twice {
         Some("its trigger sends one event at a time")
     } else if !target.names_run {
-        Some("its event has no {run}")
+        Some("needs {run} in the event")
     } else if is_concurrent && !baseline.is_marked {
-        Some("not every call carries the {run} of its event")
+        Some("needs the event's {run} in every call")
     } else {
         (is_concurrent && target.shares_samples).then_some("both would get the same sample items")
     }

@@ -4,6 +4,7 @@ use unicode_width::UnicodeWidthStr as _;
 
 use super::summary::{runtime, sentence, too_often};
 use super::{escaped, limits};
+use crate::drill::findings::accept::accepted_names;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::verdict::Verdict;
 use crate::drill::wording::{and, shortened};
@@ -20,7 +21,7 @@ const GREEN: &str = "#2e7d32";
 
 /// Draws what was found, in a few words.
 pub(crate) fn badge(outcome: &DrillOutcome) -> String {
-    with_accepted(outcome, outcome.accepted_names().len())
+    with_accepted(outcome, accepted_names(outcome).len())
 }
 
 /// Does the same for the worst drill of a set that has so many accepted duplicates.
@@ -32,7 +33,7 @@ pub(super) fn with_accepted(outcome: &DrillOutcome, accepted: usize) -> String {
         Verdict::Inconclusive => ("inconclusive".to_owned(), GREY),
         Verdict::Lost => (
             "work can be lost".to_owned(),
-            if outcome.has_failure() { RED } else { AMBER },
+            if outcome.fails_on_lost { RED } else { AMBER },
         ),
         _ if !outcome.is_whole => ("not everything was tried".to_owned(), GREY),
         Verdict::Accepted => ("no new duplicate".to_owned(), if is_changed { GREY } else { AMBER }),

@@ -1,7 +1,7 @@
 //! The scenarios as test cases, for JUnit. They fail exactly when the exit code is not 0.
 
 use super::summary::{accept_flags, acceptances, note};
-use crate::drill::findings::findings;
+use crate::drill::findings::{Advice, Finding, findings_of_runs};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::ScenarioName;
 use crate::drill::verdict::Verdict;
@@ -10,11 +10,12 @@ use crate::drill::verdict::Verdict;
 pub(crate) type TestCase = (String, Option<(&'static str, String, String)>);
 
 pub(crate) fn test_cases(outcome: &DrillOutcome) -> Vec<TestCase> {
-    let findings = findings(outcome);
+    let findings = findings_of_runs(outcome);
     let title = |name: ScenarioName| format!("{name} {}", outcome.story(name));
     let run = outcome.results.iter().map(|result| {
         let element = match result.verdict() {
-            _ if outcome.is_failure(result) => "failure",
+            Verdict::Duplicate => "failure",
+            Verdict::Lost if outcome.fails_on_lost => "failure",
             Verdict::Inconclusive => "error",
             // The drill passes, but this is no success.
             Verdict::Lost | Verdict::Accepted => "skipped",
@@ -26,7 +27,7 @@ pub(crate) fn test_cases(outcome: &DrillOutcome) -> Vec<TestCase> {
             .filter(|finding| finding.scenarios.contains(&result.name));
         let lines = own.flat_map(|finding| {
             let advice = [&finding.advice.title, &finding.advice.why, &finding.advice.fix].map(String::clone);
-            let flags = accept_flags(finding).map(|flags| format!("To accept it: {flags}"));
+            let flags = accept_flags(outcome, finding).map(|flags| format!("To accept it: {flags}"));
             advice.into_iter().chain(acceptances(outcome, finding)).chain(flags)
         });
         let text: String = lines.map(|line| line + "\n").collect();
@@ -46,9 +47,16 @@ pub(crate) fn test_cases(outcome: &DrillOutcome) -> Vec<TestCase> {
         .blocked
         .iter()
         .map(|name| (title(*name), Some(("skipped", "not tried".to_owned(), why.to_owned()))));
-    let undecided = outcome.undecided.iter().map(|result| {
+    let unfired = outcome.unfired.iter().map(|result| {
         let skipped = ("skipped", "not tried".to_owned(), note(outcome, result));
         (title(result.name), Some(skipped))
     });
-    run.chain(pending).chain(blocked).chain(undecided).collect()
+    let gaps = outcome.gaps().map(|gap| {
+        let Advice { title, why, fix, .. } = Finding::of_gap(outcome, gap).advice;
+        (
+            title,
+            Some(("error", "inconclusive".to_owned(), format!("{why}\n{fix}"))),
+        )
+    });
+    run.chain(pending).chain(blocked).chain(unfired).chain(gaps).collect()
 }

@@ -3,7 +3,9 @@
 use std::fmt::Write as _;
 
 use super::escaped;
-use super::summary::{accept_flags, acceptances, note, remarks, runtime, sentence, too_often};
+use super::limits::unwatched_database;
+use super::remarks::remarks;
+use super::summary::{accept_flags, acceptances, note, runtime, sentence, too_often};
 use super::table::table;
 use super::timeline::write_timeline;
 use crate::drill::findings::{Finding, capitalized, findings};
@@ -34,8 +36,9 @@ pub(super) fn main(outcome: &DrillOutcome) -> String {
         headline.replace(&text, &format!("<em>{text}</em>"))
     });
     let mut page = format!(
-        "<main data-verdict=\"{}\">\n<h1>{headline}</h1>\n",
-        style(outcome.verdict())
+        "<main data-verdict=\"{}\">\n<h1>{headline}</h1>\n{}",
+        style(outcome.verdict()),
+        caveat(unwatched_database(outcome))
     );
     let mut linked = write_table(outcome, &mut page);
     let findings = findings(outcome);
@@ -65,6 +68,12 @@ pub(super) fn main(outcome: &DrillOutcome) -> String {
     page + "</main>\n"
 }
 
+/// Returns the paragraph that qualifies a headline, if there is a line for it.
+pub(crate) fn caveat(line: Option<&str>) -> String {
+    let paragraph = line.map(|line| format!("<p class=\"caveat\">{}</p>\n", escaped(line)));
+    paragraph.unwrap_or_default()
+}
+
 /// Returns the name by which the style sheet knows a verdict.
 pub(super) fn style(verdict: Verdict) -> &'static str {
     match verdict {
@@ -80,7 +89,7 @@ fn write_table(outcome: &DrillOutcome, page: &mut String) -> Vec<ScenarioName> {
     if table.rows.is_empty() {
         return linked;
     }
-    *page += "<p class=\"why\">The numbers say how often each call took effect at worst, under each kind of failure. Click one to see how.</p>\n";
+    *page += "<p class=\"why\">Each cell says how often a call took effect at worst, under one kind of failure. Click one to see how.</p>\n";
     let titles: String = table
         .columns
         .iter()
@@ -96,21 +105,19 @@ fn write_table(outcome: &DrillOutcome, page: &mut String) -> Vec<ScenarioName> {
         );
         for cell in &row.cells {
             let Some(cell) = cell else {
-                *page += "<td></td>";
+                *page += "<td><span class=\"n none\"><small>not tried</small></span></td>";
                 continue;
             };
-            let (class, word) = match cell.verdict {
-                Verdict::Duplicate => ("n x", "duplicate"),
-                Verdict::Inconclusive => ("n q", "unproven"),
-                Verdict::Lost => ("n q", "lost"),
-                Verdict::Accepted => ("n a", "accepted"),
-                Verdict::Review | Verdict::Safe => ("n", cell.mark()),
+            let class = match cell.verdict {
+                Verdict::Duplicate => "n x",
+                Verdict::Inconclusive | Verdict::Lost => "n q",
+                Verdict::Accepted => "n a",
+                Verdict::Review | Verdict::Safe => "n",
             };
-            let link = anchor(cell.scenario);
+            let (link, words, detail) = (anchor(cell.scenario), cell.words(), cell.detail());
             let _ = write!(
                 page,
-                "<td><a class=\"{class}\" href=\"#{link}\">{}<small>{word}</small></a></td>",
-                cell.count
+                "<td><a class=\"{class}\" href=\"#{link}\">{words}<small>{detail}</small></a></td>"
             );
             linked.push(cell.scenario);
         }
@@ -127,7 +134,7 @@ fn write_finding(outcome: &DrillOutcome, finding: &Finding, page: &mut String) {
     for line in acceptances(outcome, finding) {
         let _ = write!(page, "<p class=\"accepted\">{}</p>", escaped(&line));
     }
-    if let Some(flags) = accept_flags(finding) {
+    if let Some(flags) = accept_flags(outcome, finding) {
         let _ = write!(page, "<p class=\"repeat\">To accept it: {}</p>", code(&flags));
     }
     if let Some(flag) = &advice.assume {
@@ -139,10 +146,13 @@ fn write_finding(outcome: &DrillOutcome, finding: &Finding, page: &mut String) {
     }
     if !outcome.names.is_empty() {
         let example = finding.scenarios[0];
+        let lead = match outcome.result(example) {
+            Some(_) => format!("<a href=\"#{}\">See how</a>, or repeat it", anchor(example)),
+            None => "Repeat it".to_owned(),
+        };
         let _ = write!(
             page,
-            "<p class=\"repeat\"><a href=\"#{}\">See how</a>, or repeat it: {}</p>",
-            anchor(example),
+            "<p class=\"repeat\">{lead}: {}</p>",
             code(&outcome.repeat(example))
         );
     }

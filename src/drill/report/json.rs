@@ -2,9 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::limits::{assumptions, omissions};
-use super::summary::{extras, note, remarks, sentence, too_often, warnings};
+use super::limits::{assumptions, omissions, unwatched_database};
+use super::remarks::{extras, remarks, warnings};
+use super::summary::{entries_to_accept, note, sentence, too_often};
 use super::table::{TableCell, table};
+use crate::drill::findings::accept::accepted_names;
 use crate::drill::findings::{Finding, evidence, findings};
 use crate::drill::outcome::{CallName, DrillOutcome};
 use crate::drill::scenario::ScenarioName;
@@ -38,13 +40,15 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
     let direct = &outcome.direct;
     let blocked =
         (direct.blocked.iter()).map(|(call, count)| json!({"host": call.host, "port": call.port, "count": count}));
-    let accepted = outcome.accepted_names();
+    let accepted = accepted_names(outcome);
     let mut shown = json!({
         "verdict": verdict_name(outcome.verdict(), !accepted.is_empty()),
         "verdict_without_accepted": without_accepted(outcome.verdict()),
+        "decided_by": outcome.decision().name,
         "accepted": accepted,
         "accepted_not_found": outcome.unmatched,
         "sentence": sentence(outcome),
+        "caveat": unwatched_database(outcome),
         "too_often": too_often(outcome, |_| true),
         "findings": findings.iter().map(|one| finding(outcome, one)).collect::<Vec<_>>(),
         "calls": calls.collect::<Vec<_>>(),
@@ -123,7 +127,8 @@ fn cell(outcome: &DrillOutcome, result: &ScenarioResult) -> Value {
 fn finding(outcome: &DrillOutcome, finding: &Finding) -> Value {
     json!({
         "verdict": finding.verdict.name(),
-        "names": finding.names,
+        "names": finding.names(),
+        "accept": entries_to_accept(outcome, finding),
         "accepted": finding.verdict == Verdict::Accepted,
         "category": finding.category,
         "calls": finding.calls.iter().map(|call| call + 1).collect::<Vec<_>>(),
@@ -141,9 +146,14 @@ fn shown_table(outcome: &DrillOutcome) -> Value {
     let table = table(outcome);
     let cell = |cell: &Option<TableCell>| {
         let cell = cell.as_ref()?;
-        Some(
-            json!({"count": cell.count, "verdict": cell.verdict.name(), "mark": cell.mark(), "scenario": cell.scenario.to_string()}),
-        )
+        Some(json!({
+            "count": cell.count,
+            "verdict": cell.verdict.name(),
+            "mark": cell.mark(),
+            "words": cell.words(),
+            "detail": cell.detail(),
+            "scenario": cell.scenario.to_string(),
+        }))
     };
     let rows = table.rows.iter();
     let rows = rows.map(

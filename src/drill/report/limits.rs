@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
-use super::summary::note;
 use crate::drill::assumption::{Assumed, is_assumed};
 use crate::drill::options::duration_text;
 use crate::drill::outcome::{CallName, DrillOutcome};
 use crate::drill::runner::OTHER_KEY_TRIES;
-use crate::drill::scenario::{ScenarioName, Step};
+use crate::drill::scenario::ScenarioName;
 use crate::drill::verdict::{Doubt, Effect, OpenCalls, ScenarioResult, Untried, Verdict, masked};
-use crate::drill::wording::{and, counted, distinct, time_span};
+use crate::drill::wording::{and, distinct, time_span};
 use crate::ledger::Outcome;
 use crate::ledger::summary::Category;
+
+const NO_DATABASE: &str = "No database was watched: a duplicate in your own tables would not be seen.";
 
 /// Returns what the verdict takes for granted.
 pub(crate) fn assumptions(outcome: &DrillOutcome) -> Vec<String> {
@@ -121,38 +122,10 @@ fn key_lives(outcome: &DrillOutcome) -> Option<String> {
     (!lives.is_empty()).then(|| format!("every retry comes within {}", and(&lives)))
 }
 
-/// Returns what lies beyond the scenarios that ran, if they found no duplicate.
-fn beyond_plan(outcome: &DrillOutcome) -> Option<String> {
-    let ran = |is: fn(ScenarioName) -> bool| outcome.results.iter().any(|result| is(result.name));
-    let faults = if ran(|name| name.second.is_some()) {
-        "other combinations of faults"
-    } else {
-        "two faults in one run"
-    };
-    let events = if ran(|name| name.scenario.has_two_events()) {
-        "three events at once"
-    } else {
-        "two events at once"
-    };
+/// Returns the line that stands below the headline of a drill that passes, if it could not see a database.
+pub(crate) fn unwatched_database(outcome: &DrillOutcome) -> Option<&'static str> {
     let has_passed = outcome.verdict() >= Verdict::Lost && !outcome.names.is_empty();
-    let last = outcome
-        .results
-        .iter()
-        .find(|result| result.name.scenario.has(Step::OtherEvents));
-    let between = last.map(|last| {
-        if last.run.other_id.is_some() {
-            1
-        } else {
-            outcome.tried()
-        }
-    });
-    let between = between.map(|count| format!("a repeat after more than {}, ", counted(count, "other event")));
-    has_passed.then(|| {
-        format!(
-            "{faults}, {events}, {}events with other data",
-            between.unwrap_or_default()
-        )
-    })
+    (has_passed && !outcome.has_watched_database()).then_some(NO_DATABASE)
 }
 
 /// Returns these lists for a report that has no other place for them.
@@ -162,18 +135,20 @@ pub(crate) fn as_lines(outcome: &DrillOutcome) -> String {
         ("Not tried", omissions(outcome)),
         ("Accepted, but not found", outcome.unmatched.clone()),
     ];
-    let lines = lists.into_iter().filter(|(_, list)| !list.is_empty());
-    let lines: Vec<_> = lines
-        .map(|(label, list)| format!("{label}: {}.", list.join("; ")))
-        .collect();
-    lines.join("\n")
+    let lines = lists
+        .into_iter()
+        .flat_map(|(label, list)| list.into_iter().map(move |one| format!("{label}: {one}.")));
+    let database = unwatched_database(outcome).map(str::to_owned);
+    database.into_iter().chain(lines).collect::<Vec<_>>().join("\n")
 }
 
-/// Returns what was not tried, and why.
+/// Returns each gap of this drill, with its reason and, where there is one, its remedy.
 pub(crate) fn omissions(outcome: &DrillOutcome) -> Vec<String> {
-    let undecided = outcome.undecided.iter();
-    let undecided = undecided.map(|result| (result.name.to_string(), note(outcome, result)));
-    let omitted: Vec<_> = outcome.omitted.iter().cloned().chain(undecided).collect();
+    let unfired = outcome.unfired.iter().map(|result| {
+        let why = "its run did not make the call that was to fail";
+        (result.name.to_string(), why.to_owned())
+    });
+    let omitted: Vec<_> = outcome.omitted.iter().cloned().chain(unfired).collect();
     let reasons = distinct(omitted.iter().map(|(_, why)| why.clone()));
     let of_reason = |reason: &String| {
         let names = omitted
@@ -185,25 +160,31 @@ pub(crate) fn omissions(outcome: &DrillOutcome) -> Vec<String> {
     let any = |is: &dyn Fn(&ScenarioResult) -> bool| outcome.results.iter().any(is);
     let is_untried = |why: Untried| any(&|result| result.untried() == Some(why));
     let limit = duration_text(outcome.hold_limit);
-    let pending: Vec<_> = outcome.pending.iter().map(ToString::to_string).collect();
+    let listed = |names: &[ScenarioName]| and(&names.iter().map(ToString::to_string).collect::<Vec<_>>());
     let more = [
         (!outcome.unreached.is_empty())
             .then(|| format!("{} (no event reached it; --reach NODE tries)", and(&outcome.unreached))),
         any(&|result| result.run.failed.len() >= OTHER_KEY_TRIES)
-            .then(|| format!("an outage of more than {OTHER_KEY_TRIES} tries")),
-        (!pending.is_empty()).then(|| format!("{} (the drill ended early)", and(&pending))),
-        is_untried(Untried::ClientWaited)
-            .then(|| format!("a client timeout (it waits longer than --hold-limit {limit})")),
+            .then(|| format!("an outage of more than {OTHER_KEY_TRIES} tries (let the client give up sooner)")),
+        (!outcome.pending.is_empty()).then(|| format!("{} (the drill ended early)", listed(&outcome.pending))),
+        (!outcome.blocked.is_empty()).then(|| {
+            let (names, event) = (listed(&outcome.blocked), &outcome.event);
+            format!("{names} (no {event} got through any more; repair that first)")
+        }),
+        is_untried(Untried::ClientWaited).then(|| {
+            format!("a client timeout (it waits longer than {limit}; shorten its timeout, or raise --hold-limit)")
+        }),
         is_untried(Untried::ClientLeft)
             .then(|| "the event again during a call (the client gave up first; lower --hold-limit)".to_owned()),
         is_untried(Untried::SurvivedKill)
             .then(|| "killing the process that makes the calls (needs --worker-kill)".to_owned()),
-        is_untried(Untried::LandedEarly)
-            .then(|| "a commit after the sweeper has looked (the client kept retrying until it landed)".to_owned()),
+        is_untried(Untried::LandedEarly).then(|| {
+            "a commit after the sweeper has looked (the client kept retrying until it landed; raise --hold-limit)"
+                .to_owned()
+        }),
     ];
     more.into_iter()
         .flatten()
         .chain(reasons.iter().map(of_reason))
-        .chain(beyond_plan(outcome))
         .collect()
 }

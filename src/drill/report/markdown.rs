@@ -2,9 +2,10 @@
 
 use std::fmt::Write as _;
 
-use super::set::{line, summary};
-use super::summary::{accept_flags, acceptances, remarks, runtime};
-use super::table::{TableCell, table};
+use super::remarks::remarks;
+use super::set::{line, summary, unwatched_database};
+use super::summary::{accept_flags, acceptances, runtime};
+use super::table::{cell_text, table};
 use super::text::mark;
 use crate::drill::findings::{Advice, findings};
 use crate::drill::outcome::DrillOutcome;
@@ -16,6 +17,7 @@ const BUDGET: usize = 55_000;
 
 pub(crate) fn markdown(set: &DrillSet) -> String {
     let mut out = format!("## {} {}\n", mark(set.verdict()).0, plain(&summary(set)));
+    out.extend(unwatched_database(set).map(|line| format!("{line}\n")));
     if set.drills().len() > 1 {
         out += "\n| | Workflow | Result |\n| --- | --- | --- |\n";
         for (subject, outcome) in set.drills() {
@@ -70,7 +72,7 @@ fn details(outcome: &DrillOutcome) -> String {
         for line in acceptances(outcome, &finding) {
             let _ = writeln!(out, "  **{}**", plain(&line));
         }
-        if let Some(flags) = accept_flags(&finding) {
+        if let Some(flags) = accept_flags(outcome, &finding) {
             let _ = writeln!(out, "  Accept it with `{flags}`.");
         }
         if let Some(flag) = assume {
@@ -102,14 +104,13 @@ fn table_rows(outcome: &DrillOutcome) -> String {
     let rule = " --- |".repeat(table.columns.len() + 2);
     let mut out = format!("| | Call | {} |\n|{rule}\n", table.columns.join(" | "));
     for row in &table.rows {
-        let cells: Vec<_> = row
-            .cells
-            .iter()
-            .map(|cell| cell.as_ref().map(TableCell::text).unwrap_or_default())
-            .collect();
+        let cells: Vec<_> = row.cells.iter().map(|cell| plain(&cell_text(cell.as_ref()))).collect();
         let _ = writeln!(out, "| {} | {} | {} |", row.number, plain(&row.name), cells.join(" | "));
     }
-    out + "\n"
+    match table.legend().as_str() {
+        "" => out + "\n",
+        legend => format!("{out}\n{}\n\n", plain(&legend.replace("   ", "; "))),
+    }
 }
 
 /// Writes a command as a code block inside a list item. The fence is longer than any in the command.

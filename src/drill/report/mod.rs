@@ -1,5 +1,5 @@
-//! The forms of a drill's outcome: text, HTML, JSON, Markdown, a badge, and test cases for CI. `summary`, `limits` and `table` have
-//! what they share.
+//! The forms of a drill's outcome: text, HTML, JSON, Markdown, a badge, and test cases for CI. `summary`, `remarks`, `limits` and
+//! `table` have what they share.
 
 mod badge;
 mod cases;
@@ -7,6 +7,7 @@ pub(crate) mod html;
 mod json;
 pub(crate) mod limits;
 mod markdown;
+mod remarks;
 pub(crate) mod set;
 pub(crate) mod summary;
 mod table;

@@ -5,14 +5,16 @@ use std::fmt::Write as _;
 use serde_json::{Value, json};
 
 use super::escaped;
-use super::html::{document, main, style};
+use super::html::{caveat, document, main, style};
 use super::json::verdict_name;
-use super::summary::sentence;
+use super::limits;
+use super::summary::{sentence, unreviewed};
 use super::text::{headline, mark, wrapped};
+use crate::drill::findings::accept::unreviewed_entries;
 use crate::drill::outcome::{DrillOutcome, today};
 use crate::drill::set::{DrillSet, Subject};
 use crate::drill::verdict::Verdict;
-use crate::drill::wording::and;
+use crate::drill::wording::{and, distinct};
 
 /// Returns the sentence that says it all.
 pub(crate) fn summary(set: &DrillSet) -> String {
@@ -37,8 +39,20 @@ pub(crate) fn summary(set: &DrillSet) -> String {
     match set.drills() {
         [] => "Nothing to drill.".to_owned(),
         [(_, only)] => sentence(only),
-        all => format!("{} drills: {}.", all.len(), and(&parts)),
+        all => {
+            let entries = distinct(all.iter().flat_map(|(_, outcome)| unreviewed_entries(outcome)));
+            format!("{} drills: {}.{}", all.len(), and(&parts), unreviewed(entries.len()))
+        }
     }
+}
+
+/// Returns the line that stands below the headline of a set that passes, if a drill could not see a database.
+pub(crate) fn unwatched_database(set: &DrillSet) -> Option<&'static str> {
+    let mut lines = set
+        .drills()
+        .iter()
+        .filter_map(|(_, outcome)| limits::unwatched_database(outcome));
+    lines.next().filter(|_| set.verdict() >= Verdict::Lost)
 }
 
 /// Returns the sentence of one drill in a list, which names the cause if it could not run.
@@ -67,6 +81,7 @@ pub(crate) fn text(set: &DrillSet, color: bool) -> String {
                 );
             }
             out += &headline(set.verdict(), &summary(set), color);
+            out.extend(unwatched_database(set).map(|line| format!("  {line}\n")));
             for (subject, outcome) in all {
                 let _ = writeln!(
                     out,
@@ -125,9 +140,10 @@ pub(crate) fn html(set: &DrillSet) -> String {
     }
     let title = summary(set);
     let mut page = format!(
-        "<main data-verdict=\"{}\">\n<h1>{}</h1>\n<ul class=\"workflows\">\n",
+        "<main data-verdict=\"{}\">\n<h1>{}</h1>\n{}<ul class=\"workflows\">\n",
         style(set.verdict()),
-        escaped(&title)
+        escaped(&title),
+        caveat(unwatched_database(set))
     );
     let mut reports = String::new();
     for (number, (subject, outcome)) in (1..).zip(set.drills()) {

@@ -1,15 +1,13 @@
 //! The sentences that all forms of the report share.
 
-use super::limits::{assumptions, omissions};
+use crate::drill::acceptance::{AcceptEntry, NOT_REVIEWED};
 use crate::drill::findings::Finding;
+use crate::drill::findings::accept::{entries_for, unreviewed_entries};
 use crate::drill::observed::RunFailure;
-use crate::drill::options::duration_text;
-use crate::drill::outcome::{CallName, DrillOutcome, network};
-use crate::drill::scenario::{Redelivery, ScenarioName};
+use crate::drill::outcome::DrillOutcome;
 use crate::drill::target::{NodeChange, Runtime};
-use crate::drill::verdict::{Doubt, Duplicate, Loss, ScenarioResult, Verdict, like_payments};
-use crate::drill::wording::{and, counted, distinct, in_quotes, times};
-use crate::ledger::summary::Category;
+use crate::drill::verdict::{Doubt, Duplicate, Loss, ScenarioResult, Verdict};
+use crate::drill::wording::{and, counted, distinct, times};
 use crate::terminal::printable;
 
 /// Returns what can happen too often to one event, the worst first: `charged twice`, `emailed three times`.
@@ -42,9 +40,19 @@ pub(crate) fn too_often(outcome: &DrillOutcome, is_wanted: fn(&Duplicate) -> boo
 
 /// Returns the sentence that says it all.
 pub(crate) fn sentence(outcome: &DrillOutcome) -> String {
+    let sentence = verdict_sentence(outcome) + &unreviewed(unreviewed_entries(outcome).len());
     match &outcome.target_summary.defect {
-        Some(defect) => format!("The workflow is broken: {defect}. {}", verdict_sentence(outcome)),
-        None => verdict_sentence(outcome),
+        Some(defect) => format!("The workflow is broken: {defect}. {sentence}"),
+        None => sentence,
+    }
+}
+
+/// Returns what a headline adds about the accepted entries for which nobody has given a reason.
+pub(super) fn unreviewed(entries: usize) -> String {
+    match entries {
+        0 => String::new(),
+        1 => format!(" 1 accepted entry is marked \"{NOT_REVIEWED}\"."),
+        _ => format!(" {entries} accepted entries are marked \"{NOT_REVIEWED}\"."),
     }
 }
 
@@ -55,13 +63,13 @@ fn verdict_sentence(outcome: &DrillOutcome) -> String {
     let verdict = match outcome.verdict() {
         Verdict::Duplicate => format!("One {event} can be {new}."),
         Verdict::Inconclusive if outcome.names.is_empty() => "Inconclusive: the drill could not run.".to_owned(),
+        Verdict::Inconclusive if !outcome.blocked.is_empty() => format!(
+            "Inconclusive: later {event}s no longer got through, which kept the drill from trying {}.",
+            counted(outcome.blocked.len(), "scenario")
+        ),
         Verdict::Inconclusive => {
             format!("Inconclusive: the drill cannot tell whether one {event} is done only once.")
         }
-        Verdict::Lost if !outcome.blocked.is_empty() => format!(
-            "The work for one {event} can be lost. That kept the drill from trying {}.",
-            counted(outcome.blocked.len(), "scenario")
-        ),
         Verdict::Lost if accepted.is_empty() => {
             format!("The work for one {event} can be lost. Nothing happened twice.")
         }
@@ -81,19 +89,42 @@ fn verdict_sentence(outcome: &DrillOutcome) -> String {
     }
 }
 
-/// Returns the flags that would accept a finding, if it is a duplicate that fails the drill.
-pub(super) fn accept_flags(finding: &Finding) -> Option<String> {
-    let flags: Vec<_> = finding.names.iter().map(|name| format!("--accept {name}")).collect();
-    (finding.verdict == Verdict::Duplicate && !flags.is_empty()).then(|| flags.join(" "))
+/// Returns the entries that would accept a finding, if it is a duplicate that fails the drill.
+pub(super) fn entries_to_accept(outcome: &DrillOutcome, finding: &Finding) -> Vec<String> {
+    let entries = entries_for(&finding.occurrences).into_iter();
+    // A drill without an accept flag ends a scenario at its first duplicate, so its counts would be too low as limits.
+    let entries = entries.map(|entry| AcceptEntry {
+        max: entry.max.filter(|_| outcome.may_accept),
+        ..entry
+    });
+    let entries = entries.filter(|_| finding.verdict == Verdict::Duplicate);
+    entries.map(|entry| entry.to_string()).collect()
 }
 
-/// Returns the names of an accepted finding, each with the user's reason.
+/// Returns those entries as flags.
+pub(super) fn accept_flags(outcome: &DrillOutcome, finding: &Finding) -> Option<String> {
+    let entries = entries_to_accept(outcome, finding);
+    (!entries.is_empty()).then(|| format!("--accept {}", entries.join(" --accept ")))
+}
+
+/// Returns the entries that accept a finding, each with the user's reason, or those that have its name and do not cover it.
 pub(super) fn acceptances(outcome: &DrillOutcome, finding: &Finding) -> Vec<String> {
-    let line = |name: &String| match outcome.accepted.get(name)?.as_str() {
-        "" => Some(format!("Accepted as {name}")),
-        reason => Some(format!("Accepted as {name}: {}", printable(reason))),
-    };
-    finding.names.iter().filter_map(line).collect()
+    let mut lines = Vec::new();
+    for occurrence in &finding.occurrences {
+        for (entry, reason) in outcome
+            .accepted
+            .iter()
+            .filter(|(entry, _)| entry.name == occurrence.name)
+        {
+            lines.push(match reason.as_str() {
+                _ if finding.verdict != Verdict::Accepted => format!("This goes beyond the accepted {entry}"),
+                _ if !entry.covers(occurrence) => continue,
+                "" => format!("Accepted as {entry}"),
+                reason => format!("Accepted as {entry}: {}", printable(reason)),
+            });
+        }
+    }
+    distinct(lines)
 }
 
 /// Returns the end of a scenario in a few words; empty if everything happened once.
@@ -118,7 +149,7 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
         (Some(Doubt::Replaced(_)), _) => "depends on a replaced node",
         (Some(Doubt::OtherContent(_)), _) => "a retry or an alert",
         (Some(Doubt::Stopped), _) => "stopped",
-        (Some(Doubt::NothingTried), _) => "nothing was tried",
+        (Some(Doubt::RepeatedNotice(_)), _) => "one decline, two equal messages",
         (Some(Doubt::Recalculated(_)), _) => "ends with another value",
         (Some(Doubt::RunFailed(RunFailure::Timeout(_))), _) => "did not end",
         (Some(Doubt::RunFailed(RunFailure::Worker(_))), _) => "the worker did not come back",
@@ -132,166 +163,6 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
         (None, None) => "",
     };
     words.to_owned()
-}
-
-/// Returns what a reader must know besides the findings, each with its label.
-pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
-    let reviews = outcome
-        .results
-        .iter()
-        .filter(|result| result.verdict() == Verdict::Review && result.untried().is_none())
-        .count();
-    let review = format!(
-        "{} ended with an alert or a final error, so a person takes over.",
-        counted(reviews, "scenario")
-    );
-    let shared = "Runs ended differently side by side than alone, so they share state. All were repeated alone.";
-    let miscounted: Vec<_> = outcome.miscounted.iter().map(ToString::to_string).collect();
-    let miscounted_note = format!(
-        "A call of another run first counted for {}. That was no duplicate.",
-        and(&miscounted)
-    );
-    let has_handshake_note =
-        !outcome.failed_handshakes.is_empty() && !matches!(outcome.doubt, Some(Doubt::Handshake(_)));
-    let handshake_note = format!(
-        "A TLS handshake with ackdrop failed, for {}, so that call never arrived.",
-        and(&outcome.failed_handshakes)
-    );
-    let others = "Others used this ackdrop at the same time. Their calls were left out.";
-    let is_loss_excused = outcome.fails_on_lost && outcome.verdict() == Verdict::Lost && !outcome.has_failure();
-    let excused = "An extended scenario fails the drill by lost work only if --only names it.";
-    let has_run = !outcome.names.is_empty();
-    let has_repair = outcome.verdict() == Verdict::Duplicate;
-    let when = |is_true: bool, text: &str| if is_true { text.to_owned() } else { String::new() };
-    let all = [
-        ("Repair", when(has_repair, &outcome.fix_command)),
-        ("Accepted, but not found", and(&outcome.unmatched)),
-        ("Review", when(reviews > 0, &review)),
-        (
-            "Not in the baseline",
-            and(&extras(outcome).into_iter().map(|(name, _)| name).collect::<Vec<_>>()),
-        ),
-        ("Cost", and(&costs(outcome))),
-        ("Assumed", assumptions(outcome).join("; ")),
-        ("Note", when(outcome.shares_state, shared)),
-        ("Note", when(!miscounted.is_empty(), &miscounted_note)),
-        ("Note", when(has_handshake_note, &handshake_note)),
-        ("Note", when(is_loss_excused, excused)),
-        ("Note", when(outcome.others > 0, others)),
-        ("Tried", when(has_run, &tried(outcome))),
-        ("Not tried", omissions(outcome).join("; ")),
-        ("Blocked", network::named(outcome.direct.blocked.keys())),
-        ("Network", outcome.direct.note.clone()),
-    ];
-    let warnings = warnings(outcome).into_iter().map(|(text, _)| ("Warning", text));
-    let copy = outcome.target_summary.remarks.iter().cloned();
-    let all = warnings
-        .chain(idle_sweeper(outcome).map(|text| ("Sweeper", text)))
-        .chain(all)
-        .chain(copy);
-    all.filter(|(_, text)| !text.is_empty()).collect()
-}
-
-/// Returns what looks like a repeat, or would be one through a person or a trigger that misfires, each with the scenarios that show it.
-pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>)> {
-    let starter = outcome.target.starter;
-    let runtime = outcome.target.runtime.as_ref().map_or("it", |runtime| runtime.name);
-    let condition = |result: &ScenarioResult| match result.name.scenario.redelivery {
-        Redelivery::ManualRetry => "a person presses Retry after a lost response".to_owned(),
-        Redelivery::Concurrent => "two executions overlap".to_owned(),
-        _ => format!("{starter} twice"),
-    };
-    let warning = |wanted: String| {
-        let results = || outcome.warnings.iter().filter(|result| condition(result) == wanted);
-        let repeated = results().flat_map(|result| {
-            result.judgement.duplicates.iter().map(|duplicate| {
-                let name = outcome.name_of(result, duplicate);
-                let node = name.node().map(|node| format!(" (\"{}\")", printable(&node)));
-                name.phrase() + &node.unwrap_or_default()
-            })
-        });
-        (
-            format!("If {wanted}, {runtime} repeats {}.", and(&distinct(repeated))),
-            results().map(|result| result.name).collect(),
-        )
-    };
-    distinct(outcome.warnings.iter().map(condition))
-        .into_iter()
-        .map(warning)
-        .chain(like_payments_warning(outcome))
-        .collect()
-}
-
-fn like_payments_warning(outcome: &DrillOutcome) -> Option<(String, Vec<ScenarioName>)> {
-    let baseline = outcome.result(ScenarioName::BASELINE);
-    let is_finding = baseline.is_some_and(|result| !result.judgement.duplicates.is_empty());
-    let [first, second] = like_payments(&outcome.baseline).filter(|_| !is_finding)?;
-    let text = format!(
-        "Calls {} and {} are payments with the same customer, amount, description and metadata. Check that both are meant.",
-        first + 1,
-        second + 1
-    );
-    Some((text, vec![ScenarioName::BASELINE]))
-}
-
-fn idle_sweeper(outcome: &DrillOutcome) -> Option<String> {
-    let names: Vec<_> = outcome
-        .target
-        .user_sweepers
-        .iter()
-        .map(|name| in_quotes(name))
-        .collect();
-    (!names.is_empty() && !outcome.has_swept()).then(|| {
-        format!(
-            "{} ran after each job, and did nothing that a mock saw. Its age limit may exceed the watch: set it to 0 for the drill, in the file or with --sweep-data.",
-            and(&names)
-        )
-    })
-}
-
-/// Returns the effects that the baseline lacks, each with the scenarios that had it.
-pub(super) fn extras(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>)> {
-    let mut all: Vec<_> = (outcome.results.iter())
-        .flat_map(|result| result.judgement.extras.iter().map(move |extra| (extra, result)))
-        .collect();
-    all.sort_by_key(|(extra, _)| extra.change.category);
-    let mut extras: Vec<(String, Vec<ScenarioName>)> = Vec::new();
-    for (extra, result) in all {
-        let name = CallName::of_effect(extra, &result.run.id).title();
-        match extras.iter_mut().find(|(known, _)| *known == name) {
-            Some((_, scenarios)) if scenarios.contains(&result.name) => {}
-            Some((_, scenarios)) => scenarios.push(result.name),
-            None => extras.push((name, vec![result.name])),
-        }
-    }
-    extras
-}
-
-fn costs(outcome: &DrillOutcome) -> Vec<String> {
-    let calls = 0..outcome.names.len();
-    let paid = calls.filter(|call| outcome.baseline.main_effect(*call).change.category == Category::Cost);
-    distinct(paid.filter_map(|call| {
-        let most = outcome
-            .results
-            .iter()
-            .map(|result| result.judgement.counts[call])
-            .max()?;
-        (most > 1).then(|| format!("{} is sent up to {}", outcome.names[call].phrase(), times(most)))
-    }))
-}
-
-fn tried(outcome: &DrillOutcome) -> String {
-    let (calls, done) = (outcome.names.len(), outcome.tried());
-    let watched = match outcome.quiet {
-        Some(quiet) => format!("Watched until no call had come for {}", duration_text(quiet)),
-        None if outcome.target.is_hosted() => "Watched until all executions had ended".to_owned(),
-        None => "Watched until the command's processes had ended".to_owned(),
-    };
-    format!(
-        "{} on {}. {watched}.",
-        counted(done, "scenario"),
-        counted(calls, "call")
-    )
 }
 
 /// Returns the sentence about the runtime of a hosted target, and the changes that it introduces.

@@ -3,7 +3,7 @@
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::{BASELINE, SCENARIOS, Scenario, ScenarioName};
 use crate::drill::verdict::{ScenarioResult, Verdict};
-use crate::drill::wording::distinct;
+use crate::drill::wording::{distinct, times};
 
 #[derive(Debug)]
 pub(super) struct Table {
@@ -27,15 +27,78 @@ pub(super) struct TableCell {
     pub(super) verdict: Verdict,
     /// The scenario with this result.
     pub(super) scenario: ScenarioName,
+    /// The call that failed in it, if that is another than the row's.
+    other_call: Option<usize>,
+}
+
+impl Table {
+    /// Explains in one line the signs that its cells have and that do not explain themselves. Empty if there are none.
+    pub(super) fn legend(&self) -> String {
+        let cells = || self.rows.iter().flat_map(|row| &row.cells);
+        let has = |is_wanted: fn(&TableCell) -> bool| cells().flatten().any(is_wanted);
+        let other_call = cells().flatten().find_map(|cell| cell.other_call);
+        let parts = [
+            has(|cell| cell.verdict == Verdict::Accepted).then(|| "○ accepted".to_owned()),
+            has(|cell| cell.verdict == Verdict::Review).then(|| "* a person takes over".to_owned()),
+            other_call.map(|call| format!("[{0}] the failure was in call {0}", call + 1)),
+            has(|cell| cell.words() == NOT_DUE).then(|| format!("{NOT_DUE}: refused, or not needed")),
+            cells().any(Option::is_none).then(|| format!("{NOT_TRIED} not tried")),
+        ];
+        parts.into_iter().flatten().collect::<Vec<_>>().join("   ")
+    }
+}
+
+/// The text of a cell without a result.
+const NOT_TRIED: &str = "-";
+/// The words for a call that rightly did not take effect.
+const NOT_DUE: &str = "not due";
+
+/// Returns a cell's words with the signs that the legend explains: `twice ✗ [2]`.
+pub(super) fn cell_text(cell: Option<&TableCell>) -> String {
+    let Some(cell) = cell else {
+        return NOT_TRIED.to_owned();
+    };
+    let sign = match cell.verdict {
+        Verdict::Duplicate => " ✗",
+        Verdict::Inconclusive => " ?",
+        Verdict::Lost => " !",
+        Verdict::Accepted => " ○",
+        Verdict::Review => "*",
+        Verdict::Safe => "",
+    };
+    let other_call = cell.other_call.map(|call| format!(" [{}]", call + 1));
+    format!("{}{sign}{}", cell.words(), other_call.unwrap_or_default())
 }
 
 impl TableCell {
-    /// Returns the count with its word: `2 ✗`.
-    pub(super) fn text(&self) -> String {
-        format!("{} {}", self.count, self.mark()).trim_end().to_owned()
+    /// Says what became of the call.
+    pub(super) fn words(&self) -> String {
+        match (self.verdict, self.count) {
+            (Verdict::Inconclusive, _) => "unclear".to_owned(),
+            (Verdict::Lost, 0) => "lost".to_owned(),
+            // The call itself took effect, but the job cannot end, or later ones cannot begin.
+            (Verdict::Lost, _) => "stuck".to_owned(),
+            (Verdict::Safe, 0) => NOT_DUE.to_owned(),
+            (_, 0..=2) => times(self.count),
+            (_, count) => format!("{count} times"),
+        }
     }
 
-    /// Returns the word beside the count.
+    /// Says in words what the signs of [`cell_text`] mean, for a page that has room for that.
+    pub(super) fn detail(&self) -> String {
+        let verdict = match self.verdict {
+            Verdict::Duplicate => "duplicate",
+            Verdict::Accepted => "accepted",
+            Verdict::Review => "a person takes over",
+            Verdict::Safe if self.count > 1 => "harmless",
+            Verdict::Inconclusive | Verdict::Lost | Verdict::Safe => "",
+        };
+        let other_call = self.other_call.map(|call| format!("when call {} fails", call + 1));
+        let parts = [verdict.to_owned(), other_call.unwrap_or_default()];
+        parts.join(" ").trim().to_owned()
+    }
+
+    /// Returns its `mark` in the JSON report.
     pub(super) fn mark(&self) -> &'static str {
         match self.verdict {
             Verdict::Duplicate => "✗",
@@ -96,8 +159,15 @@ fn table_by(outcome: &DrillOutcome, column_of: fn(&Scenario) -> &'static str) ->
                 .results
                 .iter()
                 .filter(|result| column_of(result.name.last()) == column && result.untried().is_none());
-            let cells = results.flat_map(|result| calls.iter().filter_map(|call| cell(result, *call)));
-            cells.min_by_key(|cell| (cell.verdict, usize::MAX - cell.count.max(1), cell.count))
+            let cells = results.flat_map(|result| calls.iter().filter_map(|call| cell(result, *call, calls)));
+            cells.min_by_key(|cell| {
+                (
+                    cell.verdict,
+                    usize::MAX - cell.count.max(1),
+                    cell.count,
+                    cell.other_call,
+                )
+            })
         };
         Some(Row {
             number,
@@ -111,8 +181,8 @@ fn table_by(outcome: &DrillOutcome, column_of: fn(&Scenario) -> &'static str) ->
     }
 }
 
-/// Returns what a scenario says about a call; none if it is about another call, and left this one as it was.
-fn cell(result: &ScenarioResult, call: usize) -> Option<TableCell> {
+/// Returns what a scenario says about one of the calls of a row; none if it is about another call, and left this one as it was.
+fn cell(result: &ScenarioResult, call: usize, row: &[usize]) -> Option<TableCell> {
     let judgement = &result.judgement;
     let count = judgement.counts[call];
     let is_own = result.name.call.is_none_or(|own| own == call);
@@ -141,5 +211,6 @@ fn cell(result: &ScenarioResult, call: usize) -> Option<TableCell> {
         count,
         verdict,
         scenario: result.name,
+        other_call: result.name.call.filter(|failed| !row.contains(failed)),
     })
 }

@@ -4,8 +4,10 @@ use std::fmt::Write as _;
 
 use unicode_width::UnicodeWidthStr as _;
 
-use super::summary::{accept_flags, acceptances, remarks, runtime, sentence};
-use super::table::{Table, TableCell, narrow_table, table};
+use super::limits::unwatched_database;
+use super::remarks::remarks;
+use super::summary::{acceptances, entries_to_accept, runtime, sentence};
+use super::table::{Table, cell_text, narrow_table, table};
 use crate::drill::findings::findings;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::target::NodeChange;
@@ -30,6 +32,7 @@ fn render(outcome: &DrillOutcome, color: bool, has_all_names: bool) -> String {
     let paint = |text: &str, code: &str| painted(text, code, color);
     let headline = |verdict: Verdict, text: &str| headline(verdict, text, color);
     let mut out = headline(outcome.verdict(), &sentence(outcome));
+    out.extend(unwatched_database(outcome).map(|line| format!("  {line}\n")));
     let table = Some(table(outcome)).filter(|table| Layout::of(table).fits_names);
     let table = table.unwrap_or_else(|| narrow_table(outcome));
     if !table.columns.is_empty() && !table.rows.is_empty() {
@@ -48,14 +51,13 @@ fn render(outcome: &DrillOutcome, color: bool, has_all_names: bool) -> String {
         for line in acceptances(outcome, &finding) {
             let _ = writeln!(out, "  {}", wrapped(&line, 2));
         }
-        if let Some(flags) = accept_flags(&finding) {
-            let shown = match &finding.names[..] {
-                [first, more @ ..] if !has_all_names && !more.is_empty() => {
-                    format!("--accept {first} and {} more (see --write-accept-file)", more.len())
-                }
-                _ => flags.replace(" --", " \\\n    --"),
+        let entries = entries_to_accept(outcome, &finding);
+        if let [first, more @ ..] = &entries[..] {
+            let shown = match more.len() {
+                more @ 1.. if !has_all_names => format!("{first} and {more} more (see --write-accept-file)"),
+                _ => entries.join(" \\\n    --accept "),
             };
-            let _ = writeln!(out, "  To accept it: {shown}");
+            let _ = writeln!(out, "  To accept it: --accept {shown}");
         }
         if let Some(flag) = &advice.assume {
             let _ = writeln!(out, "  If it is harmless: {}", command(flag, 21));
@@ -120,7 +122,7 @@ struct Layout {
 impl Layout {
     fn of(table: &Table) -> Self {
         let width = |(at, title): (usize, &String)| {
-            let cells = table.rows.iter().map(|row| shown(row.cells[at].as_ref()).width());
+            let cells = table.rows.iter().map(|row| cell_text(row.cells[at].as_ref()).width());
             cells.chain([title.width()]).max().unwrap_or_default() + 2
         };
         let widths: Vec<_> = table.columns.iter().enumerate().map(width).collect();
@@ -142,10 +144,6 @@ impl Layout {
     }
 }
 
-fn shown(cell: Option<&TableCell>) -> String {
-    cell.map(TableCell::text).unwrap_or_default()
-}
-
 fn write_table(table: &Table, paint: &dyn Fn(&str, &str) -> String, out: &mut String) {
     let Layout {
         numbers, names, widths, ..
@@ -165,7 +163,7 @@ fn write_table(table: &Table, paint: &dyn Fn(&str, &str) -> String, out: &mut St
     for row in &table.rows {
         let mut line = padded(&row.number, numbers) + &padded(&shortened(&row.name, names), names + 2);
         for (cell, width) in row.cells.iter().zip(&widths) {
-            let text = shown(cell.as_ref());
+            let text = cell_text(cell.as_ref());
             line += &match cell.as_ref().filter(|cell| cell.verdict < Verdict::Review) {
                 Some(cell) => paint(&text, mark(cell.verdict).1),
                 None => text.clone(),
@@ -173,6 +171,10 @@ fn write_table(table: &Table, paint: &dyn Fn(&str, &str) -> String, out: &mut St
             line += &padded("", width - text.width());
         }
         let _ = writeln!(out, "{}", line.trim_end());
+    }
+    let legend = table.legend();
+    if !legend.is_empty() {
+        let _ = writeln!(out, "{}{legend}", padded("", numbers));
     }
 }
 

@@ -5,9 +5,12 @@
 
 mod clock;
 mod executor;
+mod failing_baseline;
 mod faulting;
 mod history;
 pub(crate) mod injector;
+mod no_write;
+mod other_scopes;
 pub(crate) mod preparation;
 mod recorder;
 mod rejections;

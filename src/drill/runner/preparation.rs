@@ -8,11 +8,12 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::executor::execute;
+use super::no_write;
 use super::session::{Pace, Session};
 use crate::client::ClientError;
 use crate::drill::assumption::{Assumed, Assumption};
 use crate::drill::error::DrillError;
-use crate::drill::observed::{EndKind, Request, Run, RunFailure, TriggerEnd};
+use crate::drill::observed::{EndKind, Request, Run, RunFailure};
 use crate::drill::options::DrillOptions;
 use crate::drill::outcome::model;
 use crate::drill::scenario::ScenarioName;
@@ -30,7 +31,10 @@ pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
     let mut first = fault_free(session, &Baseline::default(), pace).await?;
     let provisional = Baseline::new(first.clone(), &first, &options.assumptions);
     if provisional.calls.is_empty() {
-        return Err(explained(DrillError::Workflow(no_call(options, &first).await?), &first));
+        return Err(explained(
+            DrillError::Workflow(no_write::explain(options, &first).await?),
+            &first,
+        ));
     }
     let assumptions = assumptions(options, &provisional);
     let (mut retries, mut only_at_first) = (0..2, Vec::new());
@@ -65,15 +69,14 @@ pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
             break (baseline, doubt);
         }
         let dropped = baseline.unsteady.into_iter().filter(|(_, in_first)| *in_first);
-        let dropped = dropped.filter(|(effect, _)| effect.change.category < Category::Record);
+        let dropped = dropped.filter(|(effect, _)| effect.adds_up() && !effect.is_removed);
         only_at_first.extend(dropped.map(|(effect, _)| effect));
         first = second;
     };
     if baseline.calls.is_empty() {
         return Err(DrillError::KnownEvent(knows_its_event(options)));
     }
-    only_at_first.retain(|effect| baseline.expected.iter().all(|expected| !expected.effect.equals(effect)));
-    baseline.only_at_first = only_at_first;
+    baseline.note_first_event(only_at_first);
     model::check_baseline(options, &baseline).map_err(|error| explained(error, &baseline.run))?;
     complete_baseline(options, &mut baseline);
     if !baseline.is_async && !options.is_self_contained() && !options.traits().is_hosted() {
@@ -206,13 +209,21 @@ async fn ends_early(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> R
 async fn fault_free(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> Result<Run, DrillError> {
     let mut run = execute(session, baseline, ScenarioName::BASELINE, pace).await?;
     run.responses = responses(session, &run).await?;
+    session.note_baseline(&run);
     match (&run.failure, run.final_error()) {
         (Some(RunFailure::Timeout(limit)), _) => Err(DrillError::Workflow(format!(
             "the workflow was still busy after {} s; --timeout gives it longer. If others use this ackdrop, too, a scope of its own leaves them out (--scope)",
             limit.as_secs()
         ))),
         (Some(RunFailure::Worker(text)), _) => Err(DrillError::Workflow(text.clone())),
-        (None, Some(end)) if end.kind == EndKind::NotStarted => Err(DrillError::NotStarted(end.text.clone())),
+        (None, Some(end)) if end.kind == EndKind::NotStarted => {
+            let error = DrillError::NotStarted(end.text.clone());
+            let is_rejected = matches!(end.status, Some(400 | 401 | 403));
+            match session.options.traits().hint_if_rejected.filter(|_| is_rejected) {
+                Some(hint) => Err(error.with_line(hint)),
+                None => Err(error),
+            }
+        }
         (None, Some(end)) => {
             let text = format!(
                 "the workflow fails already without a fault, so there is nothing to compare with: {}",
@@ -256,29 +267,6 @@ fn explained(error: DrillError, run: &Run) -> DrillError {
         Some(note) => error.with_line(&note),
         None => error,
     }
-}
-
-/// Returns the reason why there may have been no call.
-async fn no_call(options: &DrillOptions, run: &Run) -> Result<String, ClientError> {
-    let addresses = options.client.json(Method::GET, "/_addresses", None).await?.1;
-    let smtp = addresses["smtp"].as_str().or_else(|| addresses["smtp"][0].as_str());
-    let remedy = match options.is_self_contained() {
-        _ if options.traits().uses_database => {
-            "Its first run has used up the work in your database, which the drill does not refill. Drill it together with the workflow that adds the rows.".to_owned()
-        }
-        _ if options.traits().is_hosted() => "Its writes did not run again, although they had before the drill.".to_owned(),
-        true => "It must use the variables that it gets, such as HTTPS_PROXY and SMTP_HOST. For a command that only enqueues a job, start ackdrop and the worker first.".to_owned(),
-        false => format!(
-            "Point it here: its mail server is {}, and HTTPS_PROXY is {}.\n`ackdrop env` prints all variables; start your program with them.\nIf its first call comes later than {} s after its response, let the drill wait longer (--quiet).",
-            smtp.unwrap_or("off"),
-            options.client.url,
-            options.quiet.as_secs_f32()
-        ),
-    };
-    let end = run.first_end().map_or("", TriggerEnd::summary);
-    Ok(format!(
-        "the workflow ran ({end}), but ackdrop saw nothing of it: no charge, no email, no other write.\n{remedy}"
-    ))
 }
 
 /// Returns a text on how to make each run an order of its own.

@@ -240,6 +240,20 @@ impl Record {
         self.runs[run].requests.iter().map(|id| &self.requests[id].1)
     }
 
+    /// Returns the revision of the journal up to which all is recorded.
+    pub(crate) fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    /// Returns the numbers of all events so far.
+    pub(crate) fn run_ids(&self) -> Vec<String> {
+        let ids = self
+            .runs
+            .iter()
+            .flat_map(|run| [&run.id].into_iter().chain(&run.other_id));
+        ids.cloned().collect()
+    }
+
     /// Returns the highest id so far.
     pub(crate) fn last_id(&self) -> u64 {
         self.requests.last_key_value().map_or(0, |(id, _)| *id)

@@ -54,6 +54,10 @@ impl Rejections {
         }
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.hosts().is_empty() && self.failed_handshakes(1).is_empty() && self.unmatched == 0
+    }
+
     /// Returns the hosts that were rejected.
     pub(crate) fn hosts(&self) -> Vec<String> {
         addresses(&self.refused_hosts, 1)

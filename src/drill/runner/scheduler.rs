@@ -12,10 +12,10 @@ use tokio::time::{Instant, sleep_until};
 
 use super::executor::execute;
 use super::history::History;
-use super::preparation;
 use super::recorder::Recorder;
 use super::rejections::Rejections;
 use super::session::{Pace, Session};
+use super::{failing_baseline, other_scopes, preparation};
 use crate::client::ModelSession;
 use crate::drill::assumption::is_excused;
 use crate::drill::error::DrillError;
@@ -91,7 +91,6 @@ pub(crate) async fn run(
         is_extended: false,
         first_event: None,
         second_faults: Vec::new(),
-        basic_doubts: None,
     };
     let mut outcome = DrillOutcome::default();
     let ended = tokio::select! {
@@ -104,21 +103,12 @@ pub(crate) async fn run(
     outcome.judge_again(|run| session.recorder.lock().fill(run));
     #[cfg(test)]
     crate::drill::tests::recording::note_scenarios(&outcome);
-    let closing_doubt = outcome.conclude(ended.is_ok() && !options.stop.is_cancelled());
+    let closing_doubt = outcome.conclude();
     outcome.target_summary = options.target.summary();
     let doubt = match (ended, rejections) {
         (Ok(()), Ok(rejections)) => {
             outcome.failed_handshakes = rejections.failed_handshakes(1);
-            let all = OuterDoubts::of(options, &outcome, &rejections);
-            let basic = scheduler.basic_doubts.unwrap_or_else(|| all.clone());
-            if (&basic.blocked, &basic.rejected) == (&None, &None) && (all.blocked.is_some() || all.rejected.is_some())
-            {
-                outcome.omit("a call on the way to recovery", "ackdrop blocked or rejected it");
-            }
-            let is_stopped = options.stop.is_cancelled() && outcome.pending.is_empty();
-            let doubt = basic.blocked.or(outcome.doubt.clone()).or(basic.rejected);
-            let doubt = doubt.or(is_stopped.then_some(Doubt::Stopped));
-            doubt.or(basic.replaced.and(all.replaced)).or(closing_doubt)
+            final_doubt(options, &outcome, &rejections).or(closing_doubt)
         }
         (Err(error), _) if outcome.verdict() == Verdict::Duplicate => Some(Doubt::Aborted(error.to_string())),
         (_, Err(error)) if outcome.verdict() == Verdict::Duplicate => Some(Doubt::Aborted(error.to_string())),
@@ -144,28 +134,23 @@ pub(crate) async fn run_to_outcome(options: &DrillOptions, steps: &UnboundedSend
     result.unwrap_or_else(|error| DrillOutcome::of_error(options, &printable_lines(&error.to_string())))
 }
 
-/// The doubts about a drill that no run shows by itself.
-#[derive(Clone, Debug)]
-struct OuterDoubts {
-    blocked: Option<Doubt>,
-    rejected: Option<Doubt>,
-    replaced: Option<Doubt>,
-}
-
-impl OuterDoubts {
-    fn of(options: &DrillOptions, outcome: &DrillOutcome, rejections: &Rejections) -> Self {
-        let blocked = DirectConnections::of(options, outcome.baseline.is_async).undeclared(options);
-        // What the workflow does in every run is its own. Anything rarer may be a browser's or another client's.
-        let path = rejections.path(outcome.results.len().max(2) as u64);
-        let mut rejected = rejections.hosts().into_iter().chain(path);
-        Self {
-            blocked: (!blocked.is_empty()).then_some(Doubt::Blocked(blocked)),
-            rejected: rejected
-                .find(|call| !is_excused(&options.assumptions, call))
-                .map(Doubt::Rejected),
-            replaced: options.target.summary().doubt.map(Doubt::Replaced),
-        }
-    }
+/// Returns the first doubt about a drill that no run shows by itself.
+fn final_doubt(options: &DrillOptions, outcome: &DrillOutcome, rejections: &Rejections) -> Option<Doubt> {
+    let blocked = outcome.direct.undeclared(options);
+    // What the workflow does in every run is its own. Anything rarer may be a browser's or another client's.
+    let basic_results = outcome.results.iter().filter(|result| !result.name.is_extended());
+    let path = rejections.path(basic_results.count().max(2) as u64);
+    let mut rejected = rejections.hosts().into_iter().chain(path);
+    let rejected = rejected.find(|call| !is_excused(&options.assumptions, call));
+    let is_stopped = options.stop.is_cancelled() && outcome.pending.is_empty();
+    let doubts = [
+        (!blocked.is_empty()).then_some(Doubt::Blocked(blocked)),
+        outcome.doubt.clone(),
+        rejected.map(Doubt::Rejected),
+        is_stopped.then_some(Doubt::Stopped),
+        outcome.target_summary.doubt.clone().map(Doubt::Replaced),
+    ];
+    doubts.into_iter().flatten().next()
 }
 
 struct Scheduler<'s> {
@@ -180,8 +165,6 @@ struct Scheduler<'s> {
     first_event: Option<History>,
     /// The second faults that were planned so far.
     second_faults: Vec<ScenarioName>,
-    /// The doubts as they stood before the extended scenarios.
-    basic_doubts: Option<OuterDoubts>,
 }
 
 impl Scheduler<'_> {
@@ -199,7 +182,11 @@ impl Scheduler<'_> {
                     baseline_pace.is_patient = true;
                     continue;
                 }
-                prepared => prepared?,
+                Err(error) => {
+                    *outcome = failing_baseline::outcome(self.session, self.pace, error).await?;
+                    return Ok(());
+                }
+                Ok(prepared) => prepared,
             };
             let plan = Plan::new(options, &baseline)?;
             *outcome = DrillOutcome::new(options, Arc::new(baseline), plan.scenarios, plan.omitted);
@@ -212,15 +199,12 @@ impl Scheduler<'_> {
                 self.race_again(outcome).await?;
                 self.confirm(outcome).await?;
                 self.warn(outcome, plan.warnings).await?;
-                self.session.recorder.catch_up().await?;
-                self.basic_doubts = Some(OuterDoubts::of(options, outcome, &self.session.rejections().await?));
-                return match self.drill_extended(outcome).await {
-                    Err(DrillError::Workflow(why)) => {
-                        outcome.give_up_extended(why.lines().next().unwrap_or_default());
-                        Ok(())
-                    }
-                    ended => ended,
-                };
+                match self.drill_extended(outcome).await {
+                    Err(DrillError::Workflow(why)) => outcome.add_doubt(Doubt::Aborted(why)),
+                    ended => ended?,
+                }
+                outcome.outside_scope = other_scopes::own_writes(self.session).await?;
+                return Ok(());
             }
             // The runs were compared with a part of the baseline, so their counts mean nothing yet.
             earlier = std::mem::take(outcome);
@@ -285,14 +269,17 @@ impl Scheduler<'_> {
                 .results
                 .iter()
                 .find(|result| result.name.scenario.redelivery == Redelivery::Concurrent);
-            let Some(race) = race.filter(|race| race.verdict() > Verdict::Inconclusive && !self.is_aborted) else {
+            // An accepted duplicate of one call must not end the search for that of another.
+            let is_open = |race: &&ScenarioResult| {
+                let is_acceptable = race.verdict() == Verdict::Duplicate && outcome.may_accept;
+                (race.verdict() > Verdict::Inconclusive || is_acceptable) && !self.is_aborted
+            };
+            let Some(race) = race.filter(is_open) else {
                 break;
             };
-            if let Some(again) = self
-                .run_alone(outcome, race.name)
-                .await?
-                .filter(|again| again.verdict() == Verdict::Duplicate)
-            {
+            let known = race.judgement.duplicates.len();
+            let again = self.run_alone(outcome, race.name).await?;
+            if let Some(again) = again.filter(|again| again.judgement.duplicates.len() > known) {
                 self.record(outcome, again);
             }
         }

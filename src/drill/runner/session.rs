@@ -7,6 +7,7 @@ use super::recorder::Recorder;
 use super::rejections::Rejections;
 use super::rules::InstalledRules;
 use crate::client::{ClientError, ModelSession};
+use crate::drill::observed::Run;
 use crate::drill::options::DrillOptions;
 use crate::drill::target::{ProcessTree, StartedWorker};
 
@@ -18,6 +19,10 @@ pub(crate) struct Session<'o> {
     pub(crate) model: ModelSession,
     pub(crate) rules: InstalledRules,
     pub(crate) worker: StartedWorker,
+    /// The revision of the server's journal when the drill began.
+    pub(crate) first_revision: u64,
+    /// The latest run without a fault, if it ended with an error.
+    failed_baseline: Mutex<Option<Run>>,
     /// What the server had rejected before the drill.
     earlier_rejections: Rejections,
     /// What the server has rejected in all runs, if it is reset before each.
@@ -45,7 +50,10 @@ impl<'o> Session<'o> {
         model: ModelSession,
         earlier_rejections: Rejections,
     ) -> Self {
+        let first_revision = recorder.lock().revision();
         Self {
+            first_revision,
+            failed_baseline: Mutex::default(),
             options,
             recorder,
             model,
@@ -55,6 +63,19 @@ impl<'o> Session<'o> {
             summed_rejections: Mutex::default(),
             leftovers: Mutex::default(),
         }
+    }
+
+    /// Remembers a run without a fault if it has failed, and forgets an earlier one.
+    pub(crate) fn note_baseline(&self, run: &Run) {
+        let has_failed = run.failure.is_none() && run.final_error().is_some();
+        *self.failed_baseline.lock().unwrap_or_else(PoisonError::into_inner) = has_failed.then(|| run.clone());
+    }
+
+    pub(crate) fn take_failed_baseline(&self) -> Option<Run> {
+        self.failed_baseline
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take()
     }
 
     pub(crate) fn keep_until_end(&self, trees: impl IntoIterator<Item = ProcessTree>) {

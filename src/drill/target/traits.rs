@@ -46,6 +46,10 @@ pub(crate) struct TargetTraits {
     pub(crate) event_name: String,
     /// The field of the event that probably names the order.
     pub(crate) likely_field: Option<String>,
+    /// What to try if it rejects its event.
+    pub(crate) hint_if_rejected: Option<&'static str>,
+    /// Whether all its events are about one customer.
+    pub(crate) shares_customer: bool,
     /// Where it has a live key.
     pub(crate) live_key: Option<String>,
     /// Whether the sender of the event learns of an error, and sends the event again.

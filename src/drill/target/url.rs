@@ -36,6 +36,14 @@ impl UrlTarget {
         event.push(&request.url);
         let mut traits = TargetTraits::new(TargetKind::Url, request.arguments(), &event);
         traits.likely_field = request.likely_field();
+        traits.hint_if_rejected = Some(match request.sign {
+            Some(_) => {
+                "If it has rejected the signature, check that --sign has the scheme and the secret that it uses."
+            }
+            None => {
+                "The event was not signed. If the handler checks signatures, add --sign stripe:SECRET or --sign standard:SECRET."
+            }
+        });
         traits.sweeper_flags = vec![("sweep", format!("{} {}", request.method, request.url))];
         if !request.body.is_empty() {
             traits.sweeper_flags.push(("sweep-data", request.body.clone()));
@@ -52,6 +60,9 @@ impl UrlTarget {
     pub(crate) fn with_triggered_event(mut self, event: TriggeredEvent) -> Self {
         self.traits.arguments = format!("{} {}", self.traits.arguments, event.flag);
         self.traits.names_run = true;
+        let fields: Value = serde_json::from_str(&self.request.body.replace("{run}", "0")).unwrap_or_default();
+        let customer = fields["customer"].as_str();
+        self.traits.shares_customer = customer.is_some_and(|id| self.request.body.contains(&format!("\"{id}\"")));
         self.triggered = Some(event);
         self
     }

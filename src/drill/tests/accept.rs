@@ -4,14 +4,16 @@ use serde_json::{Value, json};
 
 use super::replay::options_for;
 use super::{baseline, outcome, run};
+use crate::drill::acceptance::AcceptEntry;
 use crate::drill::findings::accept::file;
-use crate::drill::findings::accept::name::{parse_name, workflow_prefix};
+use crate::drill::findings::accept::name::workflow_prefix;
 use crate::drill::findings::findings;
 use crate::drill::observed::{Run, TryReason};
-use crate::drill::outcome::DrillOutcome;
+use crate::drill::outcome::{DrillOutcome, Exit};
 use crate::drill::report;
 use crate::drill::set::{DrillSet, Subject};
-use crate::drill::verdict::{Doubt, Verdict};
+use crate::drill::target::TargetKind;
+use crate::drill::verdict::{Baseline, Doubt, Verdict};
 use crate::ledger::Outcome;
 
 const RETRY: &str = "email-receipt:retry";
@@ -23,13 +25,13 @@ fn retried(number: u64) -> (&'static str, Run) {
 
 fn accepting(names: &[&str], outcomes: impl IntoIterator<Item = DrillOutcome>) -> DrillSet {
     let mut set = DrillSet::default();
-    let names = || names.iter().map(|name| (*name).to_owned());
+    let entries = || names.iter().map(|name| name.parse::<AcceptEntry>().unwrap());
     for mut outcome in outcomes {
-        outcome.accepted = names().map(|name| (name, "A <rare> copy".to_owned())).collect();
+        outcome.accepted = entries().map(|entry| (entry, "A <rare> copy".to_owned())).collect();
         outcome.is_whole = true;
         set.add(Subject::default(), outcome);
     }
-    set.note_unmatched(names());
+    set.note_unmatched(entries().map(|entry| entry.name));
     set
 }
 
@@ -41,16 +43,19 @@ fn receipts(runs: Vec<(&str, Run)>) -> DrillOutcome {
 fn new_names(set: &DrillSet) -> Vec<String> {
     let all = set.drills().iter().flat_map(|(_, outcome)| findings(outcome));
     let new = all.filter(|finding| finding.verdict == Verdict::Duplicate);
-    let names: Vec<_> = new.flat_map(|finding| finding.names).collect();
-    assert!(names.iter().all(|name| parse_name(name).is_ok()), "{names:?}");
-    assert_eq!(set.has_failure(), !names.is_empty());
+    let names: Vec<_> = new.flat_map(|finding| finding.names()).collect();
+    assert!(
+        names.iter().all(|name| name.parse::<AcceptEntry>().is_ok()),
+        "{names:?}"
+    );
+    assert_eq!(set.exit() == Exit::Failure, !names.is_empty());
     names
 }
 
 #[test]
 fn an_accepted_duplicate_passes_and_stays_visible_in_every_format() {
     let set = accepting(&[RETRY], [receipts(vec![retried(3)])]);
-    assert_eq!((set.verdict(), set.has_failure()), (Verdict::Accepted, false));
+    assert_eq!((set.verdict(), set.exit()), (Verdict::Accepted, Exit::Success));
     let json = report::set::json(&set);
     assert_eq!(json["verdict"], "duplicate");
     assert_eq!(json["verdict_without_accepted"], "safe");
@@ -189,7 +194,7 @@ fn an_accepted_duplicate_hides_no_doubt_and_no_loss() {
     let mut loses = outcome(baseline(job), vec![retried(3)]);
     loses.fails_on_lost = true;
     let set = accepting(&[RETRY], [loses]);
-    assert_eq!((set.verdict(), set.has_failure()), (Verdict::Lost, true));
+    assert_eq!((set.verdict(), set.exit()), (Verdict::Lost, Exit::Failure));
     let verdicts: Vec<_> = findings(&set.drills()[0].1).iter().map(|one| one.verdict).collect();
     assert_eq!(verdicts, [Verdict::Lost, Verdict::Accepted]);
 }
@@ -218,9 +223,12 @@ fn second_faults_follow_a_duplicate_that_may_be_accepted() {
 
 #[test]
 fn a_name_that_no_drill_of_the_command_found_is_reported_and_does_not_fail() {
-    let drills = [receipts(vec![]), receipts(vec![retried(3)])];
+    let drills = [
+        receipts(vec![("twins", run(3).sends_receipt())]),
+        receipts(vec![retried(3)]),
+    ];
     let set = accepting(&[RETRY, "stripe-charge:no-key"], drills);
-    assert!(!set.has_failure());
+    assert_eq!(set.exit(), Exit::Success);
     let json = report::set::json(&set);
     assert_eq!(json["accepted_not_found"], json!(["stripe-charge:no-key"]));
     assert_eq!(json["workflows"][1]["accepted_not_found"], Value::Array(Vec::new()));
@@ -237,8 +245,8 @@ fn a_written_file_keeps_its_lines_and_accepts_what_was_found() {
     let (text, added) = file::extended(old, &found);
     assert!(added == 1 && text.starts_with(old) && text.ends_with(".\r\n"), "{text}");
     let reasons = file::parse(&text).unwrap();
-    assert_eq!(reasons["stripe-charge:no-key"], "A test shop");
-    assert!(reasons[RETRY].starts_with("Not reviewed yet"));
+    assert_eq!(reasons[&"stripe-charge:no-key".parse().unwrap()], "A test shop");
+    assert!(reasons[&format!("{RETRY},max=2").parse().unwrap()].starts_with("Not reviewed yet"));
     assert_eq!(file::extended(&text, &found), (text, 0));
 }
 
@@ -258,5 +266,90 @@ fn a_bad_line_is_named_with_what_is_allowed() {
             error.starts_with("line 1: ") && error.contains("retry, job-retry"),
             "{error}"
         );
+    }
+}
+
+/// Returns a drill whose baseline pays the first of these amounts, and that pays all of them when the first response is lost.
+fn payments(amounts: &[&str]) -> DrillOutcome {
+    let pays = |run: Run, amount: &str| {
+        let title = Some(amount.to_owned());
+        run.charges()
+            .change_last(|request| request.summary.changes[0].title = title)
+    };
+    let baseline = Baseline::new(pays(run(1), amounts[0]), &pays(run(2), amounts[0]), &[]);
+    let lost = pays(run(3), amounts[0]).loses_response();
+    let retried = amounts[1..].iter().fold(lost, |run, amount| pays(run, amount));
+    outcome(baseline, vec![("1:no-answer", retried)])
+}
+
+/// Returns the entries that `--write-accept-file` adds to a file for a drill.
+fn written_entries(file: &str, drill: DrillOutcome) -> Vec<String> {
+    let (text, _) = file::extended(file, &findings(&accepting(&[], [drill]).drills()[0].1));
+    let lines = text[file.len()..].lines().filter(|line| !line.starts_with('#'));
+    lines.map(|line| line.split(' ').next().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn a_written_entry_covers_neither_more_copies_nor_another_payment() {
+    const ENTRY: &str = "shop-charge:retry,max=2,amount=50";
+    assert_eq!(written_entries("", payments(&["50", "50"])), [ENTRY]);
+    let exit = |amounts: &[&str]| accepting(&[ENTRY], [payments(amounts)]).exit();
+    assert_eq!(exit(&["50", "50"]), Exit::Success);
+    for amounts in [&["50", "50", "50"][..], &["999", "999"], &["50", "999"]] {
+        assert_eq!(exit(amounts), Exit::Failure, "{amounts:?}");
+    }
+    let more = || payments(&["50", "50", "50"]);
+    let text = report::set::text(&accepting(&[ENTRY], [more()]), false);
+    assert!(text.contains(&format!("beyond the accepted {ENTRY}")), "{text}");
+    assert!(!text.contains("not found"), "{text}");
+    let file = format!("{ENTRY} Why\n");
+    assert_eq!(written_entries(&file, more()), ["shop-charge:retry,max=3,amount=50"]);
+}
+
+#[test]
+fn a_name_without_limits_accepts_any_number_of_copies_but_no_other_payment() {
+    let exit = |entries: &[&str], amounts: &[&str]| accepting(entries, [payments(amounts)]).exit();
+    assert_eq!(exit(&["shop-charge:retry"], &["50"; 10]), Exit::Success);
+    let with_fee = ["50", "50", "999"];
+    assert_eq!(exit(&["shop-charge:retry"], &with_fee), Exit::Failure);
+    assert_eq!(
+        exit(&["shop-charge:retry", "shop-charge:retry,amount=999"], &with_fee),
+        Exit::Success
+    );
+}
+
+#[test]
+fn the_headline_counts_the_entries_that_nobody_has_reviewed() {
+    let headline = |file: &str| {
+        let mut drill = receipts(vec![retried(3)]);
+        drill.accepted = file::parse(file).unwrap();
+        let mut set = DrillSet::default();
+        set.add(Subject::default(), drill);
+        assert_eq!(set.exit(), Exit::Success);
+        report::set::summary(&set)
+    };
+    assert!(headline(&format!("{RETRY}  Not reviewed yet: twice.")).contains("1 accepted entry is marked"));
+    assert!(!headline(&format!("{RETRY}  Rare.")).contains("reviewed"));
+}
+
+#[test]
+fn a_duplicate_that_may_be_accepted_leaves_no_scenario_out() {
+    for may_accept in [false, true] {
+        let killed = ("1:killed", retried(4).1);
+        let mut drill = receipts(vec![retried(3), killed]);
+        (drill.target.kind, drill.is_whole, drill.may_accept) = (TargetKind::Hosted, true, may_accept);
+        for name in ["redelivered-last", "1:killed-before"] {
+            assert_eq!(drill.skip(name.parse().unwrap(), None), !may_accept, "{name}");
+        }
+    }
+}
+
+#[test]
+fn the_limits_of_an_entry_are_checked() {
+    let entry: AcceptEntry = "a:retry,amount=9.50,max=3".parse().unwrap();
+    assert_eq!(entry.to_string(), "a:retry,max=3,amount=9.50");
+    for limits in ["", "max=1", "max=x", "max=2,max=3", "amount=", "amount=$5", "min=2"] {
+        let error = format!("a:retry,{limits}").parse::<AcceptEntry>().unwrap_err();
+        assert!(error.contains("max=COUNT"), "{limits}: {error}");
     }
 }

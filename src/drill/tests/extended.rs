@@ -17,13 +17,13 @@ use crate::ledger::summary::{Action, Category, Change, Summary};
 const OTHER: &str = "319999999";
 
 impl Run {
-    fn change_last(mut self, change: impl FnOnce(&mut Request)) -> Self {
+    pub(super) fn change_last(mut self, change: impl FnOnce(&mut Request)) -> Self {
         change(Arc::make_mut(self.requests.last_mut().unwrap()));
         self
     }
 
     /// Sends a request to a provider `shop`. It creates a thing of a kind, or reads if the kind is empty.
-    fn calls(mut self, endpoint: &str, kind: &str, fields: &[(&str, &str)]) -> Self {
+    pub(super) fn calls(mut self, endpoint: &str, kind: &str, fields: &[(&str, &str)]) -> Self {
         let id = self.last_id() + 1;
         let is_money = matches!(kind, "charge" | "invoiceitem");
         let change = Change {
@@ -59,20 +59,20 @@ impl Run {
         self
     }
 
-    fn charges(self) -> Self {
+    pub(super) fn charges(self) -> Self {
         self.calls("POST shop/charges", "charge", &[("order", "{run}")])
     }
 
-    fn looks_up(mut self, response: &str) -> Self {
+    pub(super) fn looks_up(mut self, response: &str) -> Self {
         self.responses.insert(self.last_id() + 1, response.to_owned());
         self.calls("GET shop/customers", "", &[("email", "ann@example.com")])
     }
 
-    fn fails(self, outcome: Outcome) -> Self {
+    pub(super) fn fails(self, outcome: Outcome) -> Self {
         self.without_effect(outcome).loses_response()
     }
 
-    fn exits_with_error(mut self) -> Self {
+    pub(super) fn exits_with_error(mut self) -> Self {
         self.tries.last_mut().unwrap().end = Some(TriggerEnd::new(EndKind::Error, "exit code 1"));
         self
     }
@@ -94,13 +94,13 @@ impl Run {
         self.change_last(|request| (request.arrived, request.ended) = (time, time))
     }
 
-    fn with_key(self, key: &str) -> Self {
+    pub(super) fn with_key(self, key: &str) -> Self {
         let key = Some(key.replace("{run}", &self.id));
         self.change_last(|request| (request.summary.key, request.summary.key_life) = (key, Some(86_400)))
     }
 }
 
-fn one(job: fn(Run) -> Run, name: &str, run: Run) -> DrillOutcome {
+pub(super) fn one(job: fn(Run) -> Run, name: &str, run: Run) -> DrillOutcome {
     outcome(baseline(job), vec![(name, run)])
 }
 
@@ -108,13 +108,17 @@ fn one(job: fn(Run) -> Run, name: &str, run: Run) -> DrillOutcome {
 fn each_of_two_events_must_end_as_the_baseline_does() {
     let both = || run(3).starts_other().sends_receipt();
     let judged = |run| one(Run::sends_receipt, "two-events", run);
-    expect(&judged(both().sends_other_receipt()), "safe", &["three events at once"]);
+    expect(&judged(both().sends_other_receipt()), "safe", &[]);
     let story = "1. Two different orders arrive at once. 2. The email";
     let repeated = both().sends_other_receipt().sends_other_receipt();
     expect(&judged(repeated), "duplicate", &["A race between events", story]);
     expect(&judged(both()), "lost", &["may be too coarse"]);
     let digest = both().mails("buyer@example.com", &format!("Receipt {{run}} {OTHER}"));
-    expect(&judged(digest), "safe", &["two-events (disturbed)"]);
+    expect(
+        &judged(digest),
+        "inconclusive",
+        &["about both events", "--skip two-events"],
+    );
 }
 
 #[test]
@@ -204,7 +208,7 @@ fn later_work_is_a_duplicate_only_beyond_that_of_the_baseline() {
         };
         let mut outcome = one(Run::charges, "1:no-answer", left_open);
         outcome.later_in_baseline = Some(in_baseline);
-        outcome.conclude(true);
+        outcome.conclude();
         let report = expect(&outcome, verdict, &[]);
         assert_eq!(
             report["cells"][0]["verdict"], "safe",
@@ -218,21 +222,6 @@ fn later_work_is_a_duplicate_only_beyond_that_of_the_baseline() {
             );
         }
     }
-}
-
-#[test]
-fn an_extended_scenario_changes_the_exit_code_only_by_a_duplicate() {
-    let job: fn(Run) -> Run = |run| run.looks_up("[]").charges();
-    let unfired = one(job, "r1:read-fails", job(run(3)).without_fault());
-    expect(&unfired, "safe", &["r1:read-fails (the fault never fired)"]);
-    assert_eq!(report::test_cases(&unfired)[0].1.as_ref().unwrap().0, "skipped");
-
-    let mut lost = one(job, "r1:read-fails", run(3).looks_up("").fails(Outcome::Failed));
-    lost.fails_on_lost = true;
-    expect(&lost, "lost", &["only if --only names it"]);
-    assert!(!lost.has_failure());
-    lost.has_named_scenarios = true;
-    assert!(lost.has_failure());
 }
 
 #[test]
@@ -274,7 +263,7 @@ fn one_key_on_two_different_requests_is_lost_work() {
     };
     for (part, verdict) in [("hotel", "lost"), ("flight", "safe")] {
         let baseline = Baseline::new(second(part)(run(1)), &second(part)(run(2)), &[]);
-        expect(&outcome(baseline, Vec::new()), verdict, &[]);
+        expect(&outcome(baseline, vec![("twins", second(part)(run(3)))]), verdict, &[]);
     }
 }
 
@@ -292,7 +281,10 @@ fn two_payments_that_nothing_tells_apart_get_a_warning() {
             pay(pay(run, "card", "Bill {run}"), "wallet", description)
         };
         let report = expect(
-            &outcome(Baseline::new(job(run(1)), &job(run(2)), &[]), Vec::new()),
+            &outcome(
+                Baseline::new(job(run(1)), &job(run(2)), &[]),
+                vec![("twins", job(run(3)))],
+            ),
             "safe",
             &[],
         );
@@ -350,8 +342,8 @@ fn a_notice_that_resembles_the_usual_message_is_no_repeat_of_it() {
     let paid = job(declined.starts(TryReason::AfterSuccess));
     expect(
         &one(job, "1:declined", paid),
-        "safe",
-        &["1:declined (a retry or an alert)"],
+        "inconclusive",
+        &["A retry and an alert cannot be told apart"],
     );
     let failed = job(run(3).charges().fails(Outcome::Failed)).starts(TryReason::AfterError);
     let quotes = failed.mails(
@@ -366,15 +358,6 @@ fn a_notice_that_resembles_the_usual_message_is_no_repeat_of_it() {
 }
 
 #[test]
-fn an_alert_may_follow_each_replayed_decline() {
-    let job: fn(Run) -> Run = |run| run.charges().with_key("{run}");
-    let alerts = |run: Run| run.mails("ops@example.com", "No payment for {run}");
-    let again = |run: Run| alerts(job(run).without_effect(Outcome::Replayed));
-    let three_tries = again(again(alerts(job(run(3)).fails(Outcome::Refused))));
-    expect(&one(job, "1:declined", three_tries), "safe", &[]);
-}
-
-#[test]
 fn an_email_on_the_way_to_recovery_may_repeat_only_as_an_alert() {
     let job: fn(Run) -> Run = |run| run.charges().sends_receipt();
     for (to, verdict, part) in [
@@ -383,17 +366,18 @@ fn an_email_on_the_way_to_recovery_may_repeat_only_as_an_alert() {
     ] {
         let mut lost = run(3)
             .charges()
-            .fails(Outcome::Refused)
+            .fails(Outcome::Failed)
+            .exits_with_error()
             .mails(to, "Please pay {run}")
             .loses_response();
         lost.second_faults.push(lost.last_id());
         let again = lost.mails(to, "Please pay {run}");
-        expect(&one(job, "1:declined+recovery-no-answer", again), verdict, &[part]);
+        expect(&one(job, "1:never-arrived+recovery-no-answer", again), verdict, &[part]);
     }
 }
 
 #[test]
-fn a_pass_names_the_life_of_its_keys_and_what_was_not_tried_in_every_format() {
+fn a_pass_names_the_life_of_its_keys_and_the_unwatched_database_in_every_format() {
     let job: fn(Run) -> Run = |run| run.charges().with_key("{run}");
     let mut outcome = one(job, "1:no-answer", job(run(3)).loses_response());
     outcome.is_whole = true;
@@ -408,7 +392,7 @@ fn a_pass_names_the_life_of_its_keys_and_what_was_not_tried_in_every_format() {
         report::limits::as_lines(&outcome),
     ] {
         assert!(text.contains("every retry comes within Shop's 24 hours"), "{text}");
-        assert!(text.contains("two faults in one run"), "{text}");
+        assert!(text.contains("No database was watched"), "{text}");
     }
     outcome.has_delayed_retries = true;
     assert!(report::limits::assumptions(&outcome).is_empty());

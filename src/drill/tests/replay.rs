@@ -105,7 +105,7 @@ pub(crate) fn replay(
     outcome.warnings = scenarios.warnings.into_iter().map(judged).collect();
     (outcome.shares_state, outcome.quiet) = (scenarios.shares_state, scenarios.quiet);
     outcome.judge_again(|_| {});
-    let closing_doubt = outcome.conclude(true);
+    let closing_doubt = outcome.conclude();
     outcome.target_summary = options.target.summary();
     outcome.doubt = outcome
         .target_summary

@@ -30,8 +30,12 @@ pub(crate) struct Baseline {
     patterns: Vec<Signature>,
     /// The effects that only one of the two runs had, each with whether that was the first.
     pub(crate) unsteady: Vec<(Effect, bool)>,
-    /// The payments and messages of earlier runs that these two runs lack. They may be another client's.
+    /// The work of earlier runs that these two runs lack. It may be another client's.
     pub(crate) only_at_first: Vec<Effect>,
+    /// The records that an earlier run created once and for all, and that these runs use.
+    pub(crate) set_up_by_first: Vec<Effect>,
+    /// The run with one redelivery of its event, if it failed without a fault.
+    pub(crate) redelivered: Option<Run>,
     /// Whether calls go on after the trigger has ended, as behind a queue.
     pub(crate) is_async: bool,
     /// Whether the user has named a sweeper, of which the drill sees only the calls.

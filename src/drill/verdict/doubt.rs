@@ -30,6 +30,8 @@ pub(crate) enum Doubt {
     Recalculated(usize),
     /// Something with other content went where this call goes. It may be its retry, or an alert.
     OtherContent(usize),
+    /// After one decline, equal messages went to this endpoint. They may be alerts, or reach the buyer twice.
+    RepeatedNotice(String),
     /// The verdict depends on what this endpoint or host does.
     UnknownService(String),
     /// The verdict depends on a call that its mock did not understand.
@@ -44,11 +46,9 @@ pub(crate) enum Doubt {
     Blocked(Vec<BlockedCall>),
     /// The drill was stopped while it still watched or confirmed.
     Stopped,
-    /// None of the chosen scenarios has shown anything.
-    NothingTried,
     /// The TLS handshakes for this address failed, so its calls never arrived.
     Handshake(String),
-    /// This error ended the drill after it had seen a duplicate.
+    /// This error ended the drill after it had results.
     Aborted(String),
     /// The drill could not run.
     Error(String),

@@ -1,7 +1,7 @@
 //! The verdict on one run: a pure function of what was observed.
 //!
 //! `state` folds a run's requests into what exists at its end, and `compare` holds that against the `baseline`, by the likeness that
-//! `signature` and `content` define. `two_events` and `failed_read` add what only those histories can show. `doubt`,
+//! `signature` and `content` define. `two_events`, `failed_read` and `extras` add what only those histories can show. `doubt`,
 //! `failed_job`, `recalculation` and `unmodelled` find the reasons why a run proves nothing.
 
 mod baseline;
@@ -9,8 +9,10 @@ mod baseline_verdict;
 mod compare;
 mod content;
 mod doubt;
+mod extras;
 mod failed_job;
 mod failed_read;
+mod first_event;
 mod neighbours;
 mod recalculation;
 mod scenario_result;
@@ -34,6 +36,7 @@ pub(crate) use self::scenario_result::{Blockage, ScenarioResult, Untried};
 pub(crate) use self::signature::{RUN, Signature, masked, pair, without_run};
 pub(crate) use self::state::{Effect, KEY_FIELD};
 pub(crate) use self::unmodelled::{OpenCalls, UnmodelledCall};
+use super::acceptance::Occurrence;
 use super::observed::{Request, Run, TryReason};
 use super::scenario::{Injection, Redelivery, ScenarioName};
 use crate::ledger::Outcome;
@@ -72,6 +75,8 @@ pub(crate) struct Judgement {
     pub(crate) duplicates: Vec<Duplicate>,
     /// The repeats that are only a doubt: a guard might have prevented them, or the real service might not mind them.
     pub(crate) possible_duplicates: Vec<Duplicate>,
+    /// The calls that left a further payment page open. Nobody has paid twice, so that is only a warning.
+    pub(crate) unpaid_repeats: Vec<usize>,
     pub(crate) doubt: Option<Doubt>,
     pub(crate) loss: Option<Loss>,
     /// The calls that never took effect.
@@ -94,8 +99,8 @@ pub(crate) struct Duplicate {
     pub(crate) count: usize,
     /// All its copies in their order, if there are more than two.
     pub(crate) copies: Vec<Effect>,
-    /// Its stable names, one for each cause. They are given when the drill has ended.
-    pub(crate) names: Vec<String>,
+    /// What the user would have to accept, one for each cause and payment. It is filled in when the drill has ended.
+    pub(crate) occurrences: Vec<Occurrence>,
     pub(crate) is_accepted: bool,
 }
 
@@ -107,7 +112,7 @@ impl Duplicate {
             repeat: repeat.clone(),
             count,
             copies: Vec::new(),
-            names: Vec::new(),
+            occurrences: Vec::new(),
             is_accepted: false,
         }
     }
@@ -194,6 +199,9 @@ fn judge_event(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judgement 
         .extras
         .retain(|extra| extra.change.action != Action::Unchanged);
     judgement.add_repeated_extras(baseline, run);
+    if name.has_fault(Injection::Decline) {
+        judgement.add_repeated_notices(baseline);
+    }
     let is_alerted = judgement
         .extras
         .iter()
@@ -275,58 +283,15 @@ impl Judgement {
         }
     }
 
-    /// Adds what only a failure causes, such as a refund, if it was done twice. An alert may come once for each failure and each try.
-    fn add_repeated_extras(&mut self, baseline: &Baseline, run: &Run) {
-        let extras: Vec<_> = self
-            .extras
-            .iter()
-            .filter(|extra| extra.adds_up() && extra.matters())
-            .cloned()
-            .collect();
-        // An email to a recipient of the baseline is no mere alert.
-        let is_resent_to_customer = |one: &Effect, found: &[Effect]| {
-            let own_try = run.try_number(one.request.id);
-            let in_try = found.iter().filter(|other| run.try_number(other.request.id) == own_try);
-            run.second_faults.contains(&one.request.id)
-                && one.class == "email"
-                && baseline.also_writes_to(one)
-                && in_try.count() > 1
-        };
-        let repeats = |one: &Effect| {
-            let is_money = one.change.category == Category::Money;
-            let is_same_sum = |other: &Effect| (&other.class, &other.change.title) == (&one.class, &one.change.title);
-            let found: Vec<_> = extras
-                .iter()
-                .filter(|other| other.equals(one) || (is_money && is_same_sum(other)))
-                .cloned()
-                .collect();
-            // Each of several duplicate payments may get a refund of its own.
-            let allowed = match one.change.category {
-                Category::Money => self.duplicates.iter().map(|duplicate| duplicate.count - 1).sum(),
-                Category::Record if run.second_faults.contains(&one.request.id) => 1,
-                _ if is_resent_to_customer(one, &found) => 1,
-                _ => run.tries.len().max(run.failures().count()),
-            };
-            (found.len() > allowed.max(1)).then_some(found)
-        };
-        let mut all: Vec<Vec<Effect>> = Vec::new();
-        for one in &extras {
-            let is_same = |known: &Effect| (known.request.id, &known.change.id) == (one.request.id, &one.change.id);
-            if !all.iter().flatten().any(is_same) {
-                all.extend(repeats(one));
-            }
-        }
-        for found in all {
-            self.add_repeat(None, &found, found.len());
-        }
-    }
-
     /// Adds effects that are one thing several times, as a duplicate or as a doubt.
     pub(crate) fn add_repeat(&mut self, call: Option<usize>, found: &[Effect], count: usize) {
         let left: Vec<_> = found.iter().filter(|effect| !effect.is_removed).collect();
         let (Some(first), Some(last)) = (left.first(), left.last()) else {
             return;
         };
+        if left.iter().filter(|effect| !effect.is_unpaid).count() <= 1 && left.iter().any(|effect| effect.is_unpaid) {
+            return self.unpaid_repeats.extend(call);
+        }
         let keys: BTreeSet<_> = left.iter().map(|effect| effect.key()).collect();
         let has_one_key = keys.len() == 1 && first.key().is_some() && left.len() > 1;
         let repeat = left.iter().find(|effect| effect.key() != first.key()).or(left.get(1));

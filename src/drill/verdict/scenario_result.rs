@@ -96,6 +96,11 @@ impl ScenarioResult {
         self.judgement.verdict()
     }
 
+    /// Returns whether it is an extended scenario whose fault met no call.
+    pub(crate) fn is_unfired_extended(&self) -> bool {
+        self.name.is_extended() && self.judgement.doubt == Some(Doubt::NotFired)
+    }
+
     /// Returns whether its run took one stretch of time, and so can be the cause of what follows that.
     pub(crate) fn has_own_time(&self) -> bool {
         !(self.name.scenario.has(Step::OtherEvents) || self.name.scenario.has(Step::DaysPass))

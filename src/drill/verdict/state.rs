@@ -15,6 +15,10 @@ pub(crate) const TARGET_FIELD: &str = "#target";
 /// The kinds of records that are made for one try of a payment.
 const PAYMENT_PARTS: [&str; 3] = ["order", "payment_method", "source"];
 
+/// The kind of a page on which a buyer can pay, and that of the change which pays it.
+const PAYMENT_PAGE: &str = "checkout_session";
+const PAYMENT_PAGE_PAID: &str = "checkout_session_complete";
+
 /// One side effect of a run.
 #[derive(Clone, Debug)]
 pub(crate) struct Effect {
@@ -27,6 +31,8 @@ pub(crate) struct Effect {
     pub(crate) signature: Signature,
     /// Whether a later request of the run deleted or cancelled it.
     pub(crate) is_removed: bool,
+    /// Whether it is a payment page that nobody has paid during the run.
+    pub(crate) is_unpaid: bool,
     /// Whether a repeat with the same key would have no effect.
     pub(crate) enforces_key: bool,
 }
@@ -92,6 +98,10 @@ pub(crate) fn effects(requests: &[Arc<Request>], run: &str, assumptions: &[Assum
             if change.action == Action::Deleted {
                 remove(&mut effects, &effect);
             }
+            if change.kind == PAYMENT_PAGE_PAID {
+                let pages = effects.iter_mut().filter(|page| page.change.id == change.id);
+                pages.for_each(|page| page.is_unpaid = false);
+            }
             effects.push(effect);
         }
     }
@@ -120,6 +130,7 @@ fn effect(request: &Arc<Request>, change: &Change, run: &str) -> Effect {
         signature: Signature::new(fields.chain(key).chain([(TARGET_FIELD, target.as_str())]), run),
         target: without_run(&target, run),
         is_removed: false,
+        is_unpaid: change.kind == PAYMENT_PAGE,
         enforces_key: summary.key_place.is_some() && summary.modelled,
     }
 }

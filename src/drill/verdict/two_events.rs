@@ -49,6 +49,7 @@ fn merged(mut first: Judgement, second: Judgement) -> Judgement {
         }
     }
     first.possible_duplicates.extend(second.possible_duplicates);
+    first.unpaid_repeats.extend(second.unpaid_repeats);
     first.missing.extend(second.missing);
     first.missing.sort_unstable();
     first.missing.dedup();

@@ -9,7 +9,8 @@ use crate::n8n::model::{Node, Query};
 use crate::terminal::printable;
 
 const TELL: &str = "tell a person if the outcome is unknown";
-const CLAIM: &str = "claim the event in a database under a unique key, and let an If stop the run that did not get it";
+const CLAIM: &str =
+    "claim the order or payment in a database under a unique key, and let an If stop the run that did not get it";
 
 impl WorkflowAnalysis {
     pub(crate) fn advice(&self, repeat: Repeat) -> NodeAdvice {
@@ -132,7 +133,7 @@ impl<'g> FailedGuard<'g> {
         (
             name,
             format!(
-                "it lets the same event pass again. Check that it compares the event's id, and that its result decides whether {write} runs."
+                "it lets the same event pass again. Check that it compares the id of the order or payment, and that its result decides whether {write} runs."
             ),
         )
     }

@@ -35,15 +35,15 @@ async fn relays_that_send_each_others_rows_have_a_race() {
 }
 
 #[tokio::test]
-async fn a_lock_that_outlives_a_kill_loses_all_later_events() {
+async fn a_lock_that_outlives_a_kill_blocks_the_later_scenarios() {
     if !is_installed("curl") {
         return;
     }
     for text in ["Order $0", "An order"] {
         let script = format!(r#"mkdir "$STATE/lock" || exit 0; once && slack C1 "{text}"; rmdir "$STATE/lock""#);
         let found = report(&["no-answer", "killed", "killed-before"], &["--jobs", "1"], &script).await;
-        assert_eq!(found["verdict"], "lost", "{found:#}");
-        assert_eq!(found["findings"][0]["scenarios"], json!(["1:killed"]), "{found:#}");
+        assert_eq!(found["decided_by"], "blocked-scenarios", "{found:#}");
+        assert_eq!(found["findings"][1]["scenarios"], json!(["1:killed"]), "{found:#}");
         assert!(
             found["omitted"]
                 .to_string()

@@ -1,5 +1,6 @@
 //! The stable name of a duplicate: its call, a colon and its cause. Users keep these names in files, so none may change.
 
+use crate::drill::acceptance::slug;
 use crate::drill::findings::cause::{Cause, reception, sender};
 use crate::drill::outcome::{DrillOutcome, MAX_SINGLE_CALLS};
 use crate::drill::scenario::Redelivery;
@@ -7,45 +8,9 @@ use crate::drill::verdict::{Baseline, Duplicate, Effect, ScenarioResult, masked}
 use crate::drill::wording::distinct;
 use crate::ledger::summary::{Category, Transport};
 
-/// All parts of a cause's name.
-pub(crate) const CAUSES: [&str; 18] = [
-    "retry",
-    "job-retry",
-    "repeated-event",
-    "concurrent-run",
-    "no-key",
-    "new-key",
-    "expired-key",
-    "unchecked-id",
-    "fallback",
-    "model-retry",
-    "other-failure",
-    "sweeper",
-    "race",
-    "failed-read",
-    "rejected-recipient",
-    "short-memory",
-    "later-work",
-    "no-fault",
-];
-
 /// The most words of a subject, a path or a table in a name.
 const MAX_WORDS: usize = 8;
 const MAX_WORD_LENGTH: usize = 19;
-
-/// Checks a name that the user has given.
-pub(crate) fn parse_name(text: &str) -> Result<String, String> {
-    let is_call = |call: &str| !call.is_empty() && call.split('/').all(|part| slug(part) == part);
-    match text.split_once(':') {
-        Some((call, cause)) if is_call(call) && cause.split('+').all(|part| CAUSES.contains(&part)) => {
-            Ok(text.to_owned())
-        }
-        _ => Err(format!(
-            "a finding's name is CALL:CAUSE, as the report prints it after --accept, such as email-receipt:retry. The causes are {}",
-            CAUSES.join(", ")
-        )),
-    }
-}
 
 /// Names why the call was made again, and why no key stopped it: `job-retry`, `retry+no-key`.
 pub(super) fn cause_name(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> String {
@@ -170,7 +135,7 @@ fn detail(baseline: &Baseline, call: usize, namesakes: &[usize]) -> String {
 }
 
 /// Returns the amount of a payment, if it is the same in each run.
-fn amount(baseline: &Baseline, call: usize) -> Option<&str> {
+pub(super) fn amount(baseline: &Baseline, call: usize) -> Option<&str> {
     let expected = &baseline.expected[baseline.calls[call].main];
     let (own, twin) = (&expected.effect.change, &expected.twin.change);
     own.title
@@ -211,11 +176,4 @@ fn effect_name(effect: &Effect, twin: Option<&Effect>) -> String {
 fn is_short(word: &str) -> bool {
     let mut parts = word.split(|c: char| !c.is_ascii_alphanumeric());
     parts.all(|part| part.len() <= MAX_WORD_LENGTH)
-}
-
-/// Joins the letters and digits of a text by hyphens, in lower case. No shell needs quotes for the result.
-fn slug(text: &str) -> String {
-    let lower = text.to_lowercase();
-    let words = lower.split(|c: char| !c.is_alphanumeric());
-    words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join("-")
 }

@@ -2,7 +2,7 @@
 
 use super::{DrillStep, Scheduler};
 use crate::drill::error::DrillError;
-use crate::drill::findings::findings;
+use crate::drill::findings::findings_of_runs;
 use crate::drill::observed::RunFailure;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::runner::executor::execute;
@@ -83,12 +83,12 @@ impl Scheduler<'_> {
                 _ => result.judgement.doubt.as_ref().and_then(Doubt::call).is_some(),
             };
             result.is_confirmed
-                || (result.name.is_extended() && result.verdict() == Verdict::Inconclusive)
+                || result.is_unfired_extended()
                 || result.name == ScenarioName::BASELINE
                 || (is_seen && is_attributed && !result.run.was_parallel)
         };
         let example = || {
-            let mut all = findings(outcome).into_iter();
+            let mut all = findings_of_runs(outcome).into_iter();
             let uncertain = all.find(|finding| {
                 !finding
                     .scenarios

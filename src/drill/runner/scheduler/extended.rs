@@ -1,4 +1,4 @@
-//! The extended scenarios. They run once the basic ones have their verdict, so that they can add to it only what they have seen.
+//! The extended scenarios. They run once the basic ones have their verdict, so that what they leave behind cannot change it.
 
 use super::Scheduler;
 use crate::drill::error::DrillError;

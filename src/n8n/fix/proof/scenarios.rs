@@ -91,8 +91,7 @@ fn played(outcome: &DrillOutcome) -> Vec<ScenarioResult> {
         let has_own_run = ![ScenarioName::BASELINE, ScenarioName::days_pass()].contains(&result.name);
         has_own_run && result.run.fired && result.judgement.doubt != Some(Doubt::NotFired)
     };
-    let all = outcome.results.iter().chain(&outcome.undecided);
-    all.filter(is_played).cloned().collect()
+    outcome.results.iter().filter(is_played).cloned().collect()
 }
 
 fn find(results: &[ScenarioResult], name: ScenarioName) -> Option<&ScenarioResult> {

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::picture::picture;
 use super::{CREATE_TABLE, ProofPart, RepairReport};
 use crate::drill::outcome::today;
-use crate::drill::report::html::document;
+use crate::drill::report::html::{caveat, document};
 use crate::drill::report::text::mark;
 use crate::drill::report::{escaped, set};
 
@@ -17,6 +17,7 @@ impl RepairReport {
             "<style>\n{style}</style>\n<main class=\"repair\" data-verdict=\"{}\">\n<h1>{sentence}</h1>\n",
             verdict.name()
         );
+        page += &caveat(set::unwatched_database(self.last()));
         let (failed, held): (Vec<_>, Vec<_>) = self.proof().into_iter().partition(|part| !part.against.is_empty());
         page += &section("Not repaired", &self.repair.declined);
         page += &section(

@@ -32,6 +32,7 @@ impl RepairReport {
             ("Note", self.all_notes()),
         ];
         let mut out = headline(verdict, sentence, color);
+        out.extend(set::unwatched_database(self.last()).map(|line| format!("  {line}\n")));
         for (title, lines) in sections.into_iter().filter(|(_, lines)| !lines.is_empty()) {
             let _ = writeln!(out, "\n{title}");
             for line in lines {

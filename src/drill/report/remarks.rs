@@ -1,0 +1,208 @@
+//! The last lines of a report: warnings, assumptions, and what was and was not tried.
+
+use super::limits::{assumptions, omissions};
+use crate::drill::findings::capitalized;
+use crate::drill::options::duration_text;
+use crate::drill::outcome::{CallName, DrillOutcome, network};
+use crate::drill::scenario::{Redelivery, ScenarioName};
+use crate::drill::verdict::{Doubt, ScenarioResult, Verdict, judge_baseline, like_payments};
+use crate::drill::wording::{and, counted, distinct, in_quotes, times};
+use crate::ledger::summary::Category;
+use crate::terminal::printable;
+
+const GENERAL_LIMITS: &str = "What no drill tries is listed in the manual, docs/drills.md#limits.";
+const SHARED_CUSTOMER: &str = "All events share a customer, so work that is done once for each customer was not drilled. Leave `customer` out of -d, and each run gets a new one.";
+
+/// Returns what a reader must know besides the findings, each with its label.
+pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
+    let reviews = outcome
+        .results
+        .iter()
+        .filter(|result| result.verdict() == Verdict::Review && result.untried().is_none())
+        .count();
+    let review = format!(
+        "{} ended with an alert or a final error, so a person takes over.",
+        counted(reviews, "scenario")
+    );
+    let shared = "Runs ended differently side by side than alone, so they share state. All were repeated alone.";
+    let miscounted: Vec<_> = outcome.miscounted.iter().map(ToString::to_string).collect();
+    let miscounted_note = format!(
+        "A call of another run first counted for {}. That was no duplicate.",
+        and(&miscounted)
+    );
+    let has_handshake_note =
+        !outcome.failed_handshakes.is_empty() && !matches!(outcome.doubt, Some(Doubt::Handshake(_)));
+    let handshake_note = format!(
+        "A TLS handshake with ackdrop failed, for {}, so that call never arrived.",
+        and(&outcome.failed_handshakes)
+    );
+    let others = "Others used this ackdrop at the same time. Their calls were left out.";
+    let has_run = !outcome.names.is_empty();
+    let has_repair = outcome.verdict() == Verdict::Duplicate;
+    let when = |is_true: bool, text: &str| if is_true { text.to_owned() } else { String::new() };
+    let all = [
+        ("Repair", when(has_repair, &outcome.fix_command)),
+        ("Accepted, but not found", and(&outcome.unmatched)),
+        ("Review", when(reviews > 0, &review)),
+        (
+            "Not in the baseline",
+            and(&extras(outcome).into_iter().map(|(name, _)| name).collect::<Vec<_>>()),
+        ),
+        ("Cost", and(&costs(outcome))),
+        ("Assumed", assumptions(outcome).join("; ")),
+        ("Note", when(outcome.shares_state, shared)),
+        ("Note", when(!miscounted.is_empty(), &miscounted_note)),
+        ("Note", when(has_handshake_note, &handshake_note)),
+        ("Note", when(outcome.others > 0, others)),
+        ("Tried", when(has_run, &tried(outcome))),
+    ];
+    let not_tried = omissions(outcome).into_iter().map(|gap| ("Not tried", gap));
+    let last = [
+        ("Blocked", network::named(outcome.direct.blocked.keys())),
+        ("Network", outcome.direct.note.clone()),
+        (
+            "Limits",
+            when(has_run && outcome.verdict() >= Verdict::Lost, GENERAL_LIMITS),
+        ),
+    ];
+    let warnings = warnings(outcome).into_iter().map(|(text, _)| ("Warning", text));
+    let copy = outcome.target_summary.remarks.iter().cloned();
+    let all = warnings
+        .chain(idle_sweeper(outcome).map(|text| ("Sweeper", text)))
+        .chain(all)
+        .chain(not_tried)
+        .chain(last)
+        .chain(copy);
+    all.filter(|(_, text)| !text.is_empty()).collect()
+}
+
+/// Returns what looks like a repeat, or would be one through a person or a trigger that misfires, each with the scenarios that show it.
+pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>)> {
+    let starter = outcome.target.starter;
+    let runtime = outcome.target.runtime.as_ref().map_or("it", |runtime| runtime.name);
+    let condition = |result: &ScenarioResult| match result.name.scenario.redelivery {
+        Redelivery::ManualRetry => "a person presses Retry after a lost response".to_owned(),
+        Redelivery::Concurrent => "two executions overlap".to_owned(),
+        _ => format!("{starter} twice"),
+    };
+    let warning = |wanted: String| {
+        let results = || outcome.warnings.iter().filter(|result| condition(result) == wanted);
+        let repeated = results().flat_map(|result| {
+            result.judgement.duplicates.iter().map(|duplicate| {
+                let name = outcome.name_of(result, duplicate);
+                let node = name.node().map(|node| format!(" (\"{}\")", printable(&node)));
+                name.phrase() + &node.unwrap_or_default()
+            })
+        });
+        (
+            format!("If {wanted}, {runtime} repeats {}.", and(&distinct(repeated))),
+            results().map(|result| result.name).collect(),
+        )
+    };
+    distinct(outcome.warnings.iter().map(condition))
+        .into_iter()
+        .map(warning)
+        .chain(like_payments_warning(outcome))
+        .chain(unpaid_repeats_warning(outcome))
+        .chain((outcome.target.shares_customer).then(|| (SHARED_CUSTOMER.to_owned(), Vec::new())))
+        .collect()
+}
+
+fn unpaid_repeats_warning(outcome: &DrillOutcome) -> Option<(String, Vec<ScenarioName>)> {
+    // A baseline that only has a warning is not among the results.
+    let in_baseline = judge_baseline(&outcome.baseline, &[]);
+    let results = outcome.results.iter().map(|result| (result.name, &result.judgement));
+    let all = results.chain([(ScenarioName::BASELINE, &in_baseline)]);
+    let found: Vec<_> = all
+        .filter(|(_, judgement)| !judgement.unpaid_repeats.is_empty())
+        .collect();
+    let call = found.first()?.1.unpaid_repeats[0];
+    let text = format!(
+        "{} can be created more than once. Nobody has paid the extra one, but a buyer who has both links could. An idempotency key made from the {} prevents that.",
+        capitalized(&outcome.names[call].phrase()),
+        outcome.job_name()
+    );
+    Some((text, found.iter().map(|(name, _)| *name).collect()))
+}
+
+fn like_payments_warning(outcome: &DrillOutcome) -> Option<(String, Vec<ScenarioName>)> {
+    let baseline = outcome.result(ScenarioName::BASELINE);
+    let is_finding = baseline.is_some_and(|result| !result.judgement.duplicates.is_empty());
+    let [first, second] = like_payments(&outcome.baseline).filter(|_| !is_finding)?;
+    let text = format!(
+        "Calls {} and {} are payments with the same customer, amount, description and metadata. Check that both are meant.",
+        first + 1,
+        second + 1
+    );
+    Some((text, vec![ScenarioName::BASELINE]))
+}
+
+fn idle_sweeper(outcome: &DrillOutcome) -> Option<String> {
+    let names: Vec<_> = outcome
+        .target
+        .user_sweepers
+        .iter()
+        .map(|name| in_quotes(name))
+        .collect();
+    (!names.is_empty() && !outcome.has_swept()).then(|| {
+        format!(
+            "{} ran after each job, and did nothing that a mock saw. Its age limit may exceed the watch: set it to 0 for the drill, in the file or with --sweep-data.",
+            and(&names)
+        )
+    })
+}
+
+/// Returns the effects that the baseline lacks, each with the scenarios that had it.
+pub(super) fn extras(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>)> {
+    let mut all: Vec<_> = (outcome.results.iter())
+        .flat_map(|result| result.judgement.extras.iter().map(move |extra| (extra, result)))
+        .collect();
+    all.sort_by_key(|(extra, _)| extra.change.category);
+    let mut extras: Vec<(String, Vec<ScenarioName>)> = Vec::new();
+    for (extra, result) in all {
+        let name = CallName::of_effect(extra, &result.run.id).title();
+        match extras.iter_mut().find(|(known, _)| *known == name) {
+            Some((_, scenarios)) if scenarios.contains(&result.name) => {}
+            Some((_, scenarios)) => scenarios.push(result.name),
+            None => extras.push((name, vec![result.name])),
+        }
+    }
+    extras
+}
+
+fn costs(outcome: &DrillOutcome) -> Vec<String> {
+    let calls = 0..outcome.names.len();
+    let paid = calls.filter(|call| outcome.baseline.main_effect(*call).change.category == Category::Cost);
+    distinct(paid.filter_map(|call| {
+        let most = outcome
+            .results
+            .iter()
+            .map(|result| result.judgement.counts[call])
+            .max()?;
+        (most > 1).then(|| format!("{} is sent up to {}", outcome.names[call].phrase(), times(most)))
+    }))
+}
+
+fn tried(outcome: &DrillOutcome) -> String {
+    let (calls, done) = (outcome.names.len(), outcome.tried());
+    let watched = match outcome.quiet {
+        Some(quiet) => format!("Watched until no call had come for {}", duration_text(quiet)),
+        None if outcome.target.is_hosted() => "Watched until all executions had ended".to_owned(),
+        None => "Watched until the command's processes had ended".to_owned(),
+    };
+    let tried: Vec<_> = outcome.tried_scenarios().collect();
+    let added = tried.iter().filter(|name| !outcome.planned.contains(name)).count();
+    let dropped = outcome.planned.iter().filter(|name| !tried.contains(name)).count();
+    let changes = [(added, "added"), (dropped, "not tried")];
+    let changes = changes.iter().filter(|(count, _)| *count > 0);
+    let changes: String = changes.map(|(count, what)| format!(", {count} {what}")).collect();
+    let plan = match outcome.planned.len() {
+        planned if planned > 0 && !changes.is_empty() => format!(" ({planned} planned{changes})"),
+        _ => String::new(),
+    };
+    format!(
+        "{} on {}{plan}. {watched}.",
+        counted(done, "scenario"),
+        counted(calls, "call")
+    )
+}
