@@ -169,13 +169,13 @@ check('a drill is started and read, and one of its scenarios is repeated', { wai
   await see(page, '✗ Duplicate', '.first');
   assert.deepEqual(await tableRows(page), [
     'not arrived no response event again',
-    'Stripe charge call 1 1 2 duplicate 2 duplicate',
-    'Email "Receipt" call 2 1 2 duplicate 2 duplicate',
+    'Stripe charge call 1 once twice duplicate twice duplicate',
+    'Email "Receipt" call 2 once twice duplicate twice duplicate',
   ]);
   await see(page, /Fix: .*Idempotency-Key/, '.findings');
   await see(page, '5 scenarios on 2 calls', '.remarks');
   const opened = page.waitForEvent('popup');
-  await page.getByRole('link', { name: '2 duplicate' }).first().click();
+  await page.getByRole('link', { name: 'twice duplicate' }).first().click();
   await (await opened).locator('.story:target').getByRole('heading', { name: /Stripe charge is lost/ }).waitFor();
   const { code, out } = await shell(await page.locator('pre', { hasText: 'ackdrop drill' }).first().innerText());
   assert.equal(code, 1, out);

@@ -43,7 +43,7 @@ impl DirectConnections {
                 ""
             };
             Some(format!(
-                "Direct connections to web and mail ports were blocked{open}. Some clients hide such a call from this report.{outside}"
+                "Direct connections to web and mail ports were blocked{open}; not every attempt can be listed.{outside}"
             ))
         });
         Self {

@@ -137,9 +137,15 @@ pub(crate) async fn run_to_outcome(options: &DrillOptions, steps: &UnboundedSend
 /// Returns the first doubt about a drill that no run shows by itself.
 fn final_doubt(options: &DrillOptions, outcome: &DrillOutcome, rejections: &Rejections) -> Option<Doubt> {
     let blocked = outcome.direct.undeclared(options);
-    // What the workflow does in every run is its own. Anything rarer may be a browser's or another client's.
+    // What the workflow does in every run is its own. Anything rarer may be a browser's or another client's, if there can be one.
     let basic_results = outcome.results.iter().filter(|result| !result.name.is_extended());
-    let path = rejections.path(basic_results.count().max(2) as u64);
+    let is_only_client = options.is_private && options.traits().is_command();
+    let times = if is_only_client {
+        1
+    } else {
+        basic_results.count().max(2)
+    };
+    let path = rejections.path(times as u64);
     let mut rejected = rejections.hosts().into_iter().chain(path);
     let rejected = rejected.find(|call| !is_excused(&options.assumptions, call));
     let is_stopped = options.stop.is_cancelled() && outcome.pending.is_empty();

@@ -19,7 +19,7 @@ pub(crate) struct Scenario {
     pub(crate) column: &'static str,
     pub(crate) subject: Subject,
     pub(crate) steps: &'static [Step],
-    /// Whether it runs after the basic scenarios, and changes the exit code only by a duplicate.
+    /// Whether it runs after the basic scenarios.
     pub(crate) is_extended: bool,
     /// The basic scenario whose `--skip` leaves this one out too.
     variant_of: Option<&'static str>,

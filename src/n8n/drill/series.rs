@@ -19,7 +19,7 @@ use crate::drill::runner::{DrillStep, run_to_outcome};
 use crate::drill::scenario::ScenarioName;
 use crate::drill::set::{DrillSet, Subject};
 use crate::drill::target::Target;
-use crate::drill::verdict::Verdict;
+use crate::drill::verdict::{Doubt, Verdict};
 use crate::drill::wording::in_quotes;
 use crate::firewall::Firewall;
 use crate::ledger::secrets;
@@ -214,8 +214,13 @@ impl Pass<'_> {
                 continue;
             };
             last_verdict = other.verdict();
-            // An inconclusive branch is left out: if only a replaced guard leads there, no event may take it.
-            if last_verdict != Verdict::Inconclusive {
+            // A branch that only a replaced guard leads to is left out, because no event may take it. A repair skips all that are unproven.
+            let mut doubts = other
+                .results
+                .iter()
+                .filter_map(|result| result.judgement.doubt.as_ref());
+            let may_be_unreachable = doubts.any(|doubt| matches!(doubt, Doubt::Replaced(_) | Doubt::Error(_)));
+            if last_verdict != Verdict::Inconclusive || !(may_be_unreachable || for_repair.is_some()) {
                 search.note_unreached(&unreached);
                 self.result.set.add(self.subject(&branch), other);
             } else if let Some(error) = other.error() {
