@@ -160,6 +160,9 @@ impl Suite {
     ///
     /// Fails with all problems; then no rule was added.
     pub fn add_fault(&self, text: &str) -> Result<Vec<Arc<str>>, FaultError> {
+        if let Some(warning) = faults::read_text(text).ok().and_then(|read| read.warning) {
+            tracing::warn!("{warning}");
+        }
         let specs = read_rules(text, &self.admin.catalog()).map_err(|lines| FaultError(lines.join("; ")))?;
         let rules = self.admin.pipeline.rules.install(specs, faults::RuleSource::Api);
         let rules = rules.map_err(|problems| FaultError(lines(&problems).join("; ")))?;

@@ -55,6 +55,7 @@ const SUMMARY: Type = object!("Summary" {
         action: Word(|| vec!["created", "changed", "unchanged", "deleted", "unknown"]),
         category: Word(|| vec!["money", "message", "record", "cost"]), kind: Text, id: Text, count: Count, target: Text,
         title: OrNull(&Text), content: OrNull(&Text), fields: OrNull(&Map(&Text)),
+        numbers: Optional(&object! { rows: Text, columns: Map(&Text) }),
     }),
 });
 pub(super) const ATTEMPT: Type = object!("Attempt" {
@@ -81,7 +82,7 @@ pub(super) const ATTEMPTS: Type = object! {
 const RULE_FIELDS: Type = object! {
     provider: Optional(&Text), operation: Optional(&Text), scope: Optional(&Text), method: Optional(&Text), path: Optional(&Text),
     key: Optional(&Text), header: Optional(&Map(&Text)), sender: Optional(&Text), recipient: Optional(&Text), subject: Optional(&Text),
-    json: Optional(&Map(&Any)), sql: Optional(&Text), outcome: Optional(&OUTCOME),
+    json: Optional(&Map(&Any)), sql: Optional(&Text), or: Optional(&Map(&Text)), outcome: Optional(&OUTCOME),
     mode: Word(mode_names), how: Optional(&LOSS), bytes: Optional(&Count), after: Optional(&Count), status: Optional(&Count),
     code: Optional(&Text), headers: Optional(&Map(&Text)), body: Optional(&Any), delay: Optional(&DURATION), at: Optional(&POINT),
     barrier: Optional(&Count), copies: Optional(&Count), behind: Optional(&Count), step: Optional(&Text), on: Optional(&Any),

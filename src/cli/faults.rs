@@ -11,7 +11,7 @@ use super::table::{aligned, printable};
 use super::target::SuiteTarget;
 use super::{CommandError, CommandOutcome, Console};
 use crate::client::SuiteClient;
-use crate::faults::{json_without_comment, quote_if_needed, read_rules, short_without_comment};
+use crate::faults::{json_without_comment, quote_if_needed, read_line, read_rules, read_text};
 use crate::input;
 
 /// The arguments of `ackdrop faults`; without a subcommand it lists the rules.
@@ -68,7 +68,13 @@ async fn add(
             || (first.contains(['.', '/']) && !first.starts_with(['{', '[']) && !first.contains('='));
         match text.strip_prefix('@').or(is_file.then_some(text)) {
             Some(name) => rules.extend(from_file(name, console)?),
-            None => rules.extend(read_rules(text).map_err(CommandError::Usage)?),
+            None => {
+                let read = read_text(text).map_err(CommandError::Usage)?;
+                if let Some(warning) = read.warning {
+                    console.say(&format!("ackdrop: {warning}"));
+                }
+                rules.extend(read.rules);
+            }
         }
     }
     let body = match <[Value; 1]>::try_from(rules) {
@@ -90,11 +96,13 @@ fn from_file(name: &str, console: &mut Console<'_>) -> Result<Vec<Value>, Comman
             read_rules(&json).map_err(|why| format!("{name}, from line {first}: {why}"))
         }
         Some(_) => input::lines(&text)
-            .map(|(number, line)| match line.starts_with(['{', '[']) {
-                true => (number, json_without_comment(line)),
-                false => (number, short_without_comment(line)),
+            .map(|(number, line)| {
+                let read = read_line(line).map_err(|why| format!("{name}, line {number}: {why}"))?;
+                if let Some(warning) = read.warning {
+                    console.say(&format!("ackdrop: {name}, line {number}: {warning}"));
+                }
+                Ok(read.rules)
             })
-            .map(|(number, line)| read_rules(line).map_err(|why| format!("{name}, line {number}: {why}")))
             .collect::<Result<Vec<_>, _>>()
             .map(|rules| rules.concat()),
         None => Err(format!("{name} holds no rule")),
@@ -287,7 +295,7 @@ mod tests {
     async fn a_file_has_comments_and_the_list_quotes_what_needs_it() {
         let stub = Stub::answering(201, json!({"id": "f1", "mode": "refuse", "subject": "a; b # c"})).await;
         for file in [
-            "refuse; subject=\"a; b # c\"  # the first\npass; subject=Order #18 # the second",
+            "refuse; subject=\"a; b # c\"  # the first\npass; subject=Order #18; # the second",
             "[{\"mode\": \"refuse\", \"subject\": \"a; b # c\"}, # the first\n{\"mode\": \"pass\", \"subject\": \"Order #18\"}]",
         ] {
             let (_, text) = stub.run_with(&["faults", "add", "-"], file).await;
@@ -295,6 +303,25 @@ mod tests {
         }
         let sent = r#"POST /_faults - [{"mode":"refuse","subject":"a; b # c"},{"mode":"pass","subject":"Order #18"}]"#;
         assert_eq!(stub.seen(), [sent, sent]);
+    }
+
+    #[test]
+    fn a_line_with_two_readings_gets_a_warning_with_its_number() {
+        let mut err = Vec::new();
+        let mut console = super::Console {
+            out: &mut std::io::sink(),
+            err: &mut err,
+            input: &mut &b"pass # why\n\nrefuse; subject=Order # 18"[..],
+            env: &std::collections::BTreeMap::new(),
+            color: false,
+        };
+        let rules = super::from_file("-", &mut console).unwrap();
+        assert_eq!(
+            rules[1],
+            json!({"mode": "refuse", "subject": "Order", "or": {"subject": "Order # 18"}})
+        );
+        let err = String::from_utf8(err).unwrap();
+        assert!(err.contains(", line 3: ") && err.lines().count() == 1, "{err}");
     }
 
     #[tokio::test]

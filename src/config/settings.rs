@@ -221,7 +221,15 @@ impl SettingKind {
                     }
                 }
             }
-            Self::Faults(field) => field(config).extend_from_slice(values),
+            Self::Faults(field) => {
+                field(config).extend_from_slice(values);
+                // An invalid rule is reported when the suite starts.
+                let warning = |value: &RawValue| {
+                    let warning = crate::faults::read_text(&value.text).ok()?.warning?;
+                    Some(format!("{}: {warning}", value.source))
+                };
+                config.warnings.extend(values.iter().filter_map(warning));
+            }
             Self::Mechanisms(field) => {
                 let names = split_lists(values);
                 let mut chosen = Vec::new();

@@ -23,6 +23,16 @@ fn problems(raw: &RawSettings) -> Vec<String> {
     problems.as_slice().iter().map(ToString::to_string).collect()
 }
 
+#[test]
+fn a_rule_with_two_readings_gets_a_warning_with_its_place() {
+    let config = Config::validate(&raw(&[], &[], r#"fault = ["pass", "refuse; subject='Mug'"]"#)).unwrap();
+    let [warning] = config.warnings.try_into().unwrap();
+    assert!(
+        warning.contains("ackdrop.toml") && warning.contains("two ways"),
+        "{warning}"
+    );
+}
+
 /// Returns three values that differ from each other and from the default.
 fn samples(setting: &Setting) -> [&'static str; 3] {
     match (setting.value_name, setting.name) {

@@ -291,6 +291,10 @@ fn stalls(fields: &RuleFields, mode: FaultMode) -> bool {
 }
 
 fn check_bytes(reader: &mut RuleReader<'_>, fields: &RuleFields, mode: FaultMode, protocols: ProtocolSet) {
+    // An invalid value is reported already, and says nothing about where it fits.
+    if reader.has("bytes") && fields.bytes.is_none() {
+        return;
+    }
     if stalls(fields, mode) {
         if !protocols.http && !protocols.words().is_empty() {
             let why = format!(

@@ -45,6 +45,8 @@ pub(super) enum ConditionField {
 #[derive(Clone, Debug)]
 pub(super) enum ExpectedValue {
     Text(WildcardPattern),
+    /// The pattern of a field and its alternative from `or`.
+    Either([WildcardPattern; 2]),
     Outcome(Outcome),
     /// Accepted, or replayed from an accepted attempt. The default for rules that act after the commit.
     Committed,
@@ -268,22 +270,22 @@ impl ConditionField {
 impl ExpectedValue {
     fn accepts(&self, actual: &ActualValue<'_>) -> bool {
         match (self, actual) {
-            (Self::Text(pattern), ActualValue::Text(text)) => text.as_deref().is_some_and(|text| pattern.matches(text)),
-            (Self::Text(pattern), ActualValue::Texts(texts)) => texts.iter().any(|text| pattern.matches(text)),
+            (Self::Text(pattern), _) => actual.matches(pattern),
+            (Self::Either(patterns), _) => patterns.iter().any(|pattern| actual.matches(pattern)),
             (Self::Outcome(expected), ActualValue::Outcome(actual, _)) => *actual == Some(*expected),
             (Self::Committed, ActualValue::Outcome(actual, replays_accepted)) => match actual {
                 Some(Outcome::Accepted) => true,
                 Some(Outcome::Replayed) => *replays_accepted,
                 _ => false,
             },
-            (Self::Text(_), ActualValue::Outcome(..))
-            | (Self::Outcome(_) | Self::Committed, ActualValue::Text(_) | ActualValue::Texts(_)) => false,
+            (Self::Outcome(_) | Self::Committed, ActualValue::Text(_) | ActualValue::Texts(_)) => false,
         }
     }
 
     fn text(&self) -> Cow<'_, str> {
         match self {
             Self::Text(pattern) => Cow::Borrowed(pattern.as_str()),
+            Self::Either([one, other]) => Cow::Owned(format!("{} or {}", one.as_str(), other.as_str())),
             Self::Outcome(outcome) => Cow::Borrowed(outcome.as_str()),
             Self::Committed => Cow::Borrowed("accepted, or replayed from an accepted record"),
         }
@@ -298,6 +300,14 @@ enum ActualValue<'f> {
 }
 
 impl ActualValue<'_> {
+    fn matches(&self, pattern: &WildcardPattern) -> bool {
+        match self {
+            Self::Text(text) => text.as_deref().is_some_and(|text| pattern.matches(text)),
+            Self::Texts(texts) => texts.iter().any(|text| pattern.matches(text)),
+            Self::Outcome(..) => false,
+        }
+    }
+
     fn text(&self) -> Option<String> {
         match self {
             Self::Text(text) => text.as_deref().map(str::to_owned),

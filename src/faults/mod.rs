@@ -5,8 +5,8 @@
 //!
 //! In reading order: `rule` (the parts of a rule and of a decision), `facts` and `condition` (matching), `wildcard`, `direction`
 //! (incoming attempts or outgoing deliveries), `occurrence` (the `on` field), `rules` (the rule set and the decision), `view` (what users
-//! see of a rule), `request_rule` (rules that arrive in a request or a mail). Then the parser: `bind`, `short_form`, `syntax`, `parse`,
-//! `reader`, `check`, `catalog`, `word`, `problem`.
+//! see of a rule), `request_rule` (rules that arrive in a request or a mail). Then the parser: `bind`, `short_form`, `syntax`,
+//! `former_syntax`, `parse`, `reader`, `check`, `catalog`, `word`, `problem`.
 
 mod bind;
 mod catalog;
@@ -14,6 +14,7 @@ mod check;
 mod condition;
 mod direction;
 mod facts;
+mod former_syntax;
 mod occurrence;
 mod parse;
 mod problem;
@@ -44,7 +45,8 @@ pub use rule::{
 };
 pub use rules::{MAX_API_RULES, MatchedRules, RuleSource, Rules};
 pub use short_form::read_rules;
-pub(crate) use syntax::{json_without_comment, quote_if_needed, short_without_comment};
+pub(crate) use short_form::{read_line, read_text};
+pub(crate) use syntax::{json_without_comment, quote_if_needed};
 pub use view::{NearMiss, RuleTotals, RuleView};
 pub(crate) use wildcard::WildcardPattern;
 

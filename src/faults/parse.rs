@@ -18,7 +18,7 @@ use super::word::{Word, words};
 use crate::ledger::Outcome;
 
 /// All fields of a rule, in the order of the documentation.
-const FIELDS: [&str; 29] = [
+pub(super) const FIELDS: [&str; 30] = [
     "provider",
     "operation",
     "scope",
@@ -31,6 +31,7 @@ const FIELDS: [&str; 29] = [
     "subject",
     "json",
     "sql",
+    "or",
     "outcome",
     "mode",
     "how",
@@ -49,6 +50,8 @@ const FIELDS: [&str; 29] = [
     "on",
     "expires_in",
 ];
+/// The conditions for which `or` can give a second pattern.
+pub(super) const FIELDS_WITH_ALTERNATIVE: [&str; 5] = ["key", "sender", "recipient", "subject", "sql"];
 /// Other names of modes, which are common for relays and in other tools.
 const ALIASES: [(&str, FaultMode); 6] = [
     ("forward-and-respond", FaultMode::Pass),
@@ -179,7 +182,7 @@ impl RuleFields {
             .find(|condition| condition.field == *field)
             .and_then(|condition| match &condition.expected {
                 ExpectedValue::Text(pattern) => Some(pattern),
-                ExpectedValue::Outcome(_) | ExpectedValue::Committed => None,
+                ExpectedValue::Either(_) | ExpectedValue::Outcome(_) | ExpectedValue::Committed => None,
             })
     }
 }
@@ -191,8 +194,8 @@ fn read_fields(reader: &mut RuleReader<'_>, given: &Map<String, Value>) -> RuleF
         given.insert("mode".to_owned(), mode.as_str().into());
     }
     RuleFields {
+        conditions: read_conditions(reader, &given),
         given,
-        conditions: read_conditions(reader),
         mode,
         how: reader.word("how"),
         bytes: reader.number("bytes"),
@@ -226,7 +229,7 @@ fn read_mode(reader: &mut RuleReader<'_>) -> Option<FaultMode> {
     alias.or_else(|| reader.word("mode"))
 }
 
-fn read_conditions(reader: &mut RuleReader<'_>) -> Vec<Condition> {
+fn read_conditions(reader: &mut RuleReader<'_>, given: &Map<String, Value>) -> Vec<Condition> {
     let names = [
         (ConditionField::Provider, reader.name("provider")),
         (ConditionField::Operation, reader.name("operation")),
@@ -256,14 +259,31 @@ fn read_conditions(reader: &mut RuleReader<'_>) -> Vec<Condition> {
     let json = json
         .into_iter()
         .map(|(pointer, text)| (ConditionField::Json(pointer.to_owned()), WildcardPattern::new(text)));
-    names
-        .chain(header)
-        .chain(json)
-        .map(|(field, pattern)| Condition {
-            field,
-            expected: ExpectedValue::Text(pattern),
-        })
-        .collect()
+    let alternatives = reader.entries("or", |name, _| check_alternative(name, given));
+    let condition = |(field, pattern): (ConditionField, WildcardPattern)| {
+        let expected = match alternatives.iter().find(|(name, _)| *name == field.name()) {
+            Some((_, sql)) if field == ConditionField::Sql => {
+                ExpectedValue::Either([pattern, WildcardPattern::new(comparable_sql(sql))])
+            }
+            Some((_, text)) => ExpectedValue::Either([pattern, WildcardPattern::new(text.as_str())]),
+            None => ExpectedValue::Text(pattern),
+        };
+        Condition { field, expected }
+    };
+    names.chain(header).chain(json).map(condition).collect()
+}
+
+fn check_alternative(name: &str, given: &Map<String, Value>) -> Result<(), String> {
+    if !FIELDS_WITH_ALTERNATIVE.contains(&name) {
+        return Err(format!(
+            "only {} can have a second pattern",
+            FIELDS_WITH_ALTERNATIVE.join(", ")
+        ));
+    }
+    if !given.contains_key(name) {
+        return Err(format!("is a second pattern, so the rule also needs the field {name}"));
+    }
+    Ok(())
 }
 
 fn read_scope(reader: &mut RuleReader<'_>) -> Option<WildcardPattern> {

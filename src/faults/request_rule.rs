@@ -13,7 +13,7 @@ use super::occurrence::Occurrence;
 use super::parse;
 use super::problem::RuleProblem;
 use super::rule::RuleSpec;
-use super::syntax::{self, SyntaxError};
+use super::syntax::{self, NoValue};
 use super::word::words;
 
 /// The maximum number of counters. Beyond it, the oldest are removed.
@@ -78,10 +78,8 @@ pub fn parse_recipient(address: &str) -> Option<Result<RequestRule, RuleProblem>
 }
 
 fn in_header(text: &str, place: RequestRulePlace) -> Result<RequestRule, RuleProblem> {
-    let parts = syntax::split(text).map_err(|error| match error {
-        SyntaxError::NoValue(part) => wrong("header", part, "is not of the form field=value").allowing(FIELDS),
-        SyntaxError::UnclosedQuote(part) => wrong("header", part, "has no closing quote"),
-    })?;
+    let parts = syntax::split(text)
+        .map_err(|NoValue(part)| wrong("header", part, "is not of the form field=value").allowing(FIELDS))?;
     let mut given = Map::new();
     given.insert("mode".to_owned(), parts.mode.into());
     for part in &parts.fields {

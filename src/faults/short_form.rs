@@ -2,12 +2,22 @@
 
 use serde_json::{Map, Value};
 
-use super::syntax::{self, Field, SyntaxError};
+use super::former_syntax;
+use super::parse::FIELDS_WITH_ALTERNATIVE;
+use super::syntax::{self, Field, NoValue, ShortRule};
 
 /// Fields whose values may be numbers. All other values stay strings, even if they look like numbers.
 const NUMBERS: [&str; 7] = ["after", "barrier", "bytes", "status", "on", "copies", "behind"];
 /// Fields whose values are JSON even in quotes.
-const STRUCTURED: [&str; 4] = ["on", "header", "headers", "json"];
+const STRUCTURED: [&str; 5] = ["on", "header", "headers", "json", "or"];
+
+/// The rules of a text.
+#[derive(Debug)]
+pub(crate) struct ReadRules {
+    pub(crate) rules: Vec<Value>,
+    /// What to tell the user if the text can be read in two ways.
+    pub(crate) warning: Option<String>,
+}
 
 /// Reads a rule or a list of rules, as JSON or in the short form. [`parse_value`](super::parse_value) checks their content.
 ///
@@ -15,24 +25,71 @@ const STRUCTURED: [&str; 4] = ["on", "header", "headers", "json"];
 ///
 /// Fails if the text has neither form.
 pub fn read_rules(text: &str) -> Result<Vec<Value>, String> {
-    let text = text.trim();
-    if text.starts_with(['{', '[']) {
-        return match serde_json::from_str(text) {
-            Ok(Value::Array(rules)) => Ok(rules),
-            Ok(rule) => Ok(vec![rule]),
-            Err(error) => Err(format!("`{text}` is no JSON: {error}")),
-        };
-    }
-    short(text).map(|rule| vec![rule])
+    read_text(text).map(|read| read.rules)
 }
 
-fn short(text: &str) -> Result<Value, String> {
-    let parts = syntax::split(text).map_err(|error| match error {
-        SyntaxError::NoValue(part) => format!("`{part}` in `{text}` is not FIELD=VALUE"),
-        SyntaxError::UnclosedQuote(part) => {
-            format!("`{part}` in `{text}` has no closing quote; inside quotes, write a quote as \\\"")
+/// Reads like [`read_rules`], and keeps the warning.
+pub(crate) fn read_text(text: &str) -> Result<ReadRules, String> {
+    let text = text.trim();
+    if !text.starts_with(['{', '[']) {
+        return read_short(text, text);
+    }
+    let rules = match serde_json::from_str(text).map_err(|error| format!("`{text}` is no JSON: {error}"))? {
+        Value::Array(rules) => rules,
+        rule => vec![rule],
+    };
+    Ok(ReadRules { rules, warning: None })
+}
+
+/// Reads a line of a rule file, which may end in a comment.
+pub(crate) fn read_line(line: &str) -> Result<ReadRules, String> {
+    if line.starts_with(['{', '[']) {
+        return read_text(syntax::json_without_comment(line));
+    }
+    let (text, _) = former_syntax::split_comment(line);
+    let mut read = read_short(text.trim_end(), line)?;
+    if read.warning.is_none() && former_syntax::holds_field(&line[syntax::comment_start(line, 0)..]) {
+        read.warning = Some(format!(
+            "in `{line}`, fields follow a `#`, which may or may not begin a comment. If this is what you mean, write it so: {}",
+            read.rules[0]
+        ));
+    }
+    Ok(read)
+}
+
+/// Reads a short rule. Where its whole `line` meant something else in the former syntax, the rule matches that too.
+fn read_short(text: &str, line: &str) -> Result<ReadRules, String> {
+    let parts = syntax::split(text).map_err(|NoValue(part)| format!("`{part}` in `{text}` is not FIELD=VALUE"))?;
+    let mut rule = to_json(&parts, text)?;
+    let others = former_syntax::other_fields(line, &parts.fields);
+    let warning = (!others.is_empty()).then(|| {
+        let (today, mut former) = (Value::Object(rule.clone()), rule.clone());
+        former.extend(others.iter().map(|field| (field.name.to_owned(), to_json_value(field))));
+        let has_same_fields = former.len() == rule.len() && !rule.contains_key("or");
+        let patterns = others
+            .iter()
+            .filter(|field| has_same_fields && FIELDS_WITH_ALTERNATIVE.contains(&field.name));
+        let patterns: Map<_, _> = patterns
+            .map(|field| (field.name.to_owned(), field.value.as_str().into()))
+            .collect();
+        let result = match patterns.len() {
+            0 => "the first applies",
+            count if count == others.len() => "the rule matches both",
+            _ => "the rule matches both and has the body of the first",
+        };
+        if !patterns.is_empty() {
+            rule.insert("or".to_owned(), patterns.into());
         }
-    })?;
+        let former = Value::Object(former);
+        format!("`{line}` can be read in two ways, and {result}. To choose, write {today} or {former}")
+    });
+    Ok(ReadRules {
+        rules: vec![rule.into()],
+        warning,
+    })
+}
+
+fn to_json(parts: &ShortRule<'_>, text: &str) -> Result<Map<String, Value>, String> {
     let mode = parts.mode;
     if mode.is_empty() || mode.contains('=') {
         return Err(format!(
@@ -46,7 +103,7 @@ fn short(text: &str) -> Result<Value, String> {
             return Err(format!("`{name}` is given twice in `{text}`"));
         }
     }
-    Ok(Value::Object(rule))
+    Ok(rule)
 }
 
 fn to_json_value(field: &Field<'_>) -> Value {
@@ -116,7 +173,6 @@ mod tests {
             ("how=reset", "names no mode"),
             ("pass; on", "is not FIELD=VALUE"),
             ("pass; on=1; on=2", "given twice"),
-            ("pass; subject=\"a; on=1", "has no closing quote"),
             ("{", "is no JSON"),
         ] {
             let error = read(text).unwrap_err();

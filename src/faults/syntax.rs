@@ -20,16 +20,13 @@ pub(super) struct Field<'t> {
     pub(super) is_quoted: bool,
 }
 
-/// A part of a rule that cannot be read.
+/// A part of a rule that is not `FIELD=VALUE`.
 #[derive(Debug)]
-pub(super) enum SyntaxError<'t> {
-    NoValue(&'t str),
-    UnclosedQuote(&'t str),
-}
+pub(super) struct NoValue<'t>(pub(super) &'t str);
 
 /// Splits a rule.
-pub(super) fn split(text: &str) -> Result<ShortRule<'_>, SyntaxError<'_>> {
-    let mut reader = Reader::new(text, false);
+pub(super) fn split(text: &str) -> Result<ShortRule<'_>, NoValue<'_>> {
+    let mut reader = Reader::new(text, None);
     let mode = reader.plain().trim();
     let mut fields = Vec::new();
     while reader.next_part() {
@@ -38,9 +35,9 @@ pub(super) fn split(text: &str) -> Result<ShortRule<'_>, SyntaxError<'_>> {
     Ok(ShortRule { mode, fields })
 }
 
-/// Cuts the comment off a short rule in a file. It begins at a `#` with white space on both sides.
-pub(crate) fn short_without_comment(line: &str) -> &str {
-    let mut reader = Reader::new(line, true);
+/// Finds the first `#` from this position on that has white space on both sides and can begin a comment, or else the end of the line.
+pub(super) fn comment_start(line: &str, from: usize) -> usize {
+    let mut reader = Reader::new(line, Some(from));
     reader.plain();
     while reader.next_part() {
         // The error is reported when the rule is read.
@@ -48,7 +45,7 @@ pub(crate) fn short_without_comment(line: &str) -> &str {
             reader.plain();
         }
     }
-    line[..reader.position].trim_end()
+    reader.position
 }
 
 /// Cuts the comment off a line of JSON in a rule file.
@@ -73,7 +70,7 @@ pub(crate) fn quote_if_needed(text: &str) -> String {
     let is_plain = text == text.trim()
         && !text.starts_with(['{', '['])
         && !QUOTES.iter().any(|(opening, _)| text.starts_with(*opening))
-        && Reader::new(text, true).plain() == text;
+        && Reader::new(text, Some(0)).plain() == text;
     if is_plain {
         return text.to_owned();
     }
@@ -89,15 +86,16 @@ fn is_comment(line: &str, position: usize) -> bool {
 struct Reader<'t> {
     text: &'t str,
     position: usize,
-    has_comments: bool,
+    /// The position from which a `#` can begin a comment; none if the text has no comments.
+    comments_from: Option<usize>,
 }
 
 impl<'t> Reader<'t> {
-    fn new(text: &'t str, has_comments: bool) -> Self {
+    fn new(text: &'t str, comments_from: Option<usize>) -> Self {
         Self {
             text,
             position: 0,
-            has_comments,
+            comments_from,
         }
     }
 
@@ -115,8 +113,8 @@ impl<'t> Reader<'t> {
     /// Finds the end of the part that goes on at a position, if quotes mean nothing.
     fn end_from(&self, start: usize) -> usize {
         let marks = self.text[start..].match_indices([';', '#']);
-        let mut ends =
-            marks.filter(|(offset, mark)| *mark == ";" || (self.has_comments && is_comment(self.text, start + offset)));
+        let begins_comment = |at| self.comments_from.is_some_and(|from| from <= at) && is_comment(self.text, at);
+        let mut ends = marks.filter(|(offset, mark)| *mark == ";" || begins_comment(start + offset));
         ends.next().map_or(self.text.len(), |(offset, _)| start + offset)
     }
 
@@ -138,19 +136,18 @@ impl<'t> Reader<'t> {
     }
 
     /// Reads `FIELD=VALUE`, or nothing if the part is empty.
-    fn field(&mut self) -> Result<Option<Field<'t>>, SyntaxError<'t>> {
+    fn field(&mut self) -> Result<Option<Field<'t>>, NoValue<'t>> {
         let part = &self.text[self.position..self.end_from(self.position)];
         if part.trim().is_empty() {
             self.plain();
             return Ok(None);
         }
-        let (name, value) = part.split_once('=').ok_or(SyntaxError::NoValue(part.trim()))?;
+        let (name, value) = part.split_once('=').ok_or(NoValue(part.trim()))?;
         self.position += part.len() - value.trim_start().len();
         let rest = self.rest();
         let (value, is_quoted) = match (unquote(rest), json_length(rest)) {
-            // Quotes around only a part of the value belong to it: `recipient="a b"@example.com`.
+            // An unclosed quote belongs to the value, and so do quotes around only a part of it: `recipient="a b"@example.com`.
             (Some((value, length)), _) if self.take_if_whole(length) => (value, true),
-            (None, _) if rest.starts_with('"') => return Err(SyntaxError::UnclosedQuote(part.trim())),
             (_, Some(length)) if self.take_if_whole(length) => (rest[..length].to_owned(), false),
             _ => (self.plain().trim().to_owned(), false),
         };
@@ -187,11 +184,11 @@ mod tests {
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
 
-    use super::{json_without_comment, quote_if_needed, short_without_comment, split};
+    use super::{comment_start, json_without_comment, quote_if_needed, split};
 
     /// Returns the values of a line in a rule file.
     fn values(line: &str) -> Vec<String> {
-        let rule = split(short_without_comment(line)).unwrap();
+        let rule = split(&line[..comment_start(line, 0)]).unwrap();
         rule.fields.into_iter().map(|field| field.value).collect()
     }
 
@@ -208,6 +205,7 @@ mod tests {
             (r#""a b"@example.com"#, r#""a b"@example.com"#),
             (r#"Your "tea""#, r#"Your "tea""#),
             ("'tis Ann's", "'tis Ann's"),
+            ("\"Mug*", "\"Mug*"),
             (r#"{"a": "b; c # d"}"#, r#"{"a": "b; c # d"}"#),
             ("[17] Receipt", "[17] Receipt"),
         ] {

@@ -1,6 +1,7 @@
 //! Tests of fault rules: at least one for each statement about rules in the documentation.
 
 mod deciding;
+mod files;
 mod in_request;
 mod matching;
 mod parsing;

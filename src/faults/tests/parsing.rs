@@ -66,7 +66,7 @@ fn unknown_names_are_refused_with_the_allowed_and_the_nearest() {
     let field = &problems(&json!({"mode": "pass", "oparation": "x"}))[0];
     assert_eq!(field.field, "oparation");
     assert_eq!(field.why, "unknown field; did you mean \"operation\"?");
-    assert_eq!(field.allowed.len(), 29);
+    assert_eq!(field.allowed.len(), 30);
     assert_eq!(
         error_texts(&json!({"mode": "pass", "provider": "strype"})),
         [
