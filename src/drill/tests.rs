@@ -6,6 +6,7 @@ mod extended;
 pub(crate) mod recording;
 pub(crate) mod replay;
 mod table;
+mod updates;
 
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};

@@ -199,6 +199,12 @@ impl Rules {
         RequestRulePlace::find(id).is_none() && self.lock().rules.iter().all(|rule| *rule.id != *id)
     }
 
+    /// Returns whether the conditions of a rule hold, without counting a match.
+    pub(crate) fn selects(&self, id: &str, facts: &MatchFacts<'_>) -> bool {
+        let selects = |rule: &InstalledRule| *rule.id == *id && condition::check(&rule.spec.conditions, facts).is_ok();
+        self.lock().rules.iter().any(selects)
+    }
+
     /// Removes the rules that the API installed: all, or only those of one scope. Returns their ids.
     pub fn clear(&self, scope: Option<&str>) -> Vec<Arc<str>> {
         let is_cleared = |rule: &mut InstalledRule| rule.source == RuleSource::Api && rule.is_bound_to(scope);

@@ -102,6 +102,49 @@ pub(crate) struct Change {
     pub(crate) content: Option<String>,
     /// Its own values, if they are not those of the whole request.
     pub(crate) fields: Option<Fields>,
+    /// The numbers that an SQL statement wrote.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) numbers: Option<WrittenNumbers>,
+}
+
+/// The numbers that an SQL statement wrote. Its hashes can be compared only with others of the same server process.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct WrittenNumbers {
+    /// A hash of the values that select its rows.
+    pub(crate) rows: String,
+    /// What each column got. A column that got only a text or a time is left out.
+    pub(crate) columns: BTreeMap<String, ColumnValue>,
+}
+
+/// What a statement wrote to a column.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum ColumnValue {
+    /// A value that the database calculated from the old one.
+    Added,
+    /// NULL.
+    Cleared,
+    /// The numbers with this hash.
+    #[serde(untagged)]
+    Hash(String),
+}
+
+/// Returns whether the whole name of a column or field says that it is meant to grow with each try. Case and separators do not count.
+pub(crate) fn counts_tries(name: &str) -> bool {
+    const TRY_COUNTERS: [&str; 11] = [
+        "attempt",
+        "attempts",
+        "attemptcount",
+        "try",
+        "tries",
+        "trycount",
+        "retry",
+        "retries",
+        "retrycount",
+        "version",
+        "lockversion",
+    ];
+    TRY_COUNTERS.contains(&crate::text::name_words(name).concat().as_str())
 }
 
 /// What happened to a thing.

@@ -170,7 +170,7 @@ fn add_http(summary: &mut Summary, entry: &Entry, details: &RequestDetails) {
             target: secrets::clean(&target).into_owned(),
             title: title.map(str::to_owned),
             content: Some(hex(content)),
-            fields: None,
+            ..Change::default()
         })
     };
     // A write that matched nothing is no more than a look-up.
@@ -217,6 +217,7 @@ fn add_emails(summary: &mut Summary, entry: &Entry, emails: &[EmailDetails]) {
             title: Some(email.subject.clone()),
             content: Some(hex(email.content)),
             fields: Some(fields(email, recipient)),
+            ..Change::default()
         }));
     }
 }

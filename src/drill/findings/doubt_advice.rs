@@ -5,7 +5,7 @@ use crate::drill::assumption::Assumed;
 use crate::drill::observed::RunFailure;
 use crate::drill::options::duration_text;
 use crate::drill::outcome::{CallName, DrillOutcome, network};
-use crate::drill::verdict::{Backlog, Doubt, ScenarioResult, UnmodelledCall, backlog};
+use crate::drill::verdict::{Backlog, Doubt, ScenarioResult, UnmodelledCall, backlog, recalculated_column};
 
 /// What to do about a failed TLS handshake.
 pub(crate) const HANDSHAKE_FIX: &str = "Let the client trust ackdrop's certificate authority, whose file is named by SSL_CERT_FILE. \
@@ -177,6 +177,20 @@ fn for_kind(outcome: &DrillOutcome, result: &ScenarioResult, doubt: &Doubt) -> A
                     "Check what it does the second time.",
                 ),
             )
+        }
+        Doubt::Recalculated(_) if let Some(column) = recalculated_column(&outcome.baseline, &result.run) => {
+            let why = format!(
+                "When {story}, a repeated update writes another number to {}.{}.",
+                column.table, column.name
+            );
+            let fix = format!(
+                "If it adds to what it has read, record the {} under a unique key in the same transaction, and skip the update if it is there.",
+                outcome.event
+            );
+            Advice {
+                assume: Some(flag(Assumed::Repeatable, format!("SQL {}", column.table))),
+                ..advice("A repeated update may count twice", why, &fix)
+            }
         }
         Doubt::Recalculated(call) => {
             let why = format!(

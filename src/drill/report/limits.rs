@@ -54,6 +54,7 @@ pub(crate) fn assumptions(outcome: &DrillOutcome) -> Vec<String> {
         .chain(unread)
         .chain(outcome.model_assumptions.clone())
         .chain(passed_over)
+        .chain(crate::drill::verdict::assumed_try_counters(baseline, &outcome.results))
         .chain(assumed_alerts(outcome))
         .chain(repeated_alerts(outcome))
         .chain(key_lives(outcome))

@@ -12,7 +12,8 @@ pub(super) enum ExpectedMessage {
     Login,
     Parse(Box<str>, Arc<Statement>),
     Bind(Box<str>, Option<Arc<Statement>>),
-    Describe,
+    /// With the name of the prepared statement, unless it is for a portal.
+    Describe(Option<Box<str>>),
     /// For a statement (`S`) or a portal (`P`).
     Close(u8, Box<str>),
     /// For a portal.
@@ -65,6 +66,13 @@ impl PreparedNames {
 
     pub(super) fn prepare(&mut self, name: Box<str>, statement: Arc<Statement>) {
         self.statements.insert(name, statement);
+    }
+
+    /// Records the types that the server has found for the parameters of a prepared statement.
+    pub(super) fn describe(&mut self, name: &str, types: Arc<[u32]>) {
+        if let Some(statement) = self.statements.get_mut(name) {
+            Arc::make_mut(statement).parameter_types = types;
+        }
     }
 
     pub(super) fn bind(&mut self, name: Box<str>, statement: Option<Arc<Statement>>) {

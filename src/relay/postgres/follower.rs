@@ -1,8 +1,8 @@
 //! The protocol state of one connection. The follower reads the bytes of both sides, split anywhere, and returns what to forward, count and
 //! release, and when to ask the rules.
 //!
-//! It has no socket and never waits. Its memory is bounded: it keeps no rows, copied data or parameters, and only the beginning of each
-//! statement's text.
+//! It has no socket and never waits. Its memory is bounded: it keeps no rows or copied data, only hashes of parameters, and only the
+//! beginning of each statement's text.
 
 mod of_client;
 mod of_server;
@@ -13,6 +13,7 @@ use super::UntrackedReason;
 use super::expected::{ExpectedMessage, PreparedNames};
 use super::frames::{FrameReader, MessageFrame, PostgresMessage, message};
 use super::held_answer::AnswerPart;
+use super::refusal;
 use super::scanner::StatementScanner;
 use super::statement::Statement;
 use super::transaction::{TransactionFollower, TransactionOutcome};
@@ -21,8 +22,6 @@ use super::transaction::{TransactionFollower, TransactionOutcome};
 const MAX_STATEMENTS_PER_MESSAGE: usize = 100_000;
 /// The maximum number of unanswered messages. A client that never asks for answers cannot be followed for ever.
 const MAX_UNANSWERED_MESSAGES: usize = 100_000;
-/// Sent in place of a refused statement. Every server rejects it, so the transaction is aborted, as the client is told.
-const REFUSAL: &[u8] = b"ackdrop keeps this statement back\0";
 
 /// An event from the client's bytes.
 #[derive(Debug, PartialEq, Eq)]
@@ -264,8 +263,8 @@ impl ProtocolFollower {
         bytes
     }
 
-    /// Discards the refused statements; returns the bytes of a replacement that the server will reject.
-    pub(super) fn refuse(&mut self) -> Vec<u8> {
+    /// Discards the refused statements; returns the bytes of a replacement that fails as they would, or as their COMMIT would.
+    pub(super) fn refuse(&mut self, is_commit: bool) -> Vec<u8> {
         let Some(PendingMessage { message, .. }) = self.pending.take() else {
             return Vec::new();
         };
@@ -274,12 +273,10 @@ impl ProtocolFollower {
         self.scanning = None;
         self.expect(ExpectedMessage::Refusal(simple_query));
         if simple_query {
-            return super::frames::message(b'Q', REFUSAL);
+            refusal::simple(is_commit)
+        } else {
+            refusal::extended(is_commit)
         }
-        let mut body = b"ackdrop refusal\0".to_vec();
-        body.extend_from_slice(REFUSAL);
-        body.extend([0, 0]);
-        super::frames::message(b'P', &body)
     }
 
     /// Reads bytes of the server; returns none if it needs more.
@@ -333,8 +330,8 @@ fn empty_message(tag: u8) -> Vec<u8> {
 
 fn kept_client_bytes(tag: u8) -> usize {
     match tag {
-        b'Q' | b'P' => 64 << 10,
-        b'B' | b'D' | b'C' | b'E' => 4 << 10,
+        b'Q' | b'P' | b'B' => 64 << 10,
+        b'D' | b'C' | b'E' => 4 << 10,
         _ => 0,
     }
 }
@@ -342,6 +339,7 @@ fn kept_client_bytes(tag: u8) -> usize {
 fn kept_server_bytes(tag: u8) -> usize {
     match tag {
         b'C' => 256,
+        b't' => 64 << 10,
         b'E' | b'S' | b'R' => 4 << 10,
         b'Z' => 1,
         _ => 0,

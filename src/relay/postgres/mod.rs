@@ -1,9 +1,10 @@
 //! The PostgreSQL relay: one transaction is one attempt, accepted when the server has made its writes visible.
 //!
 //! In reading order: `scanner`, `statement`, `explain`, `word` and `password` (parsing SQL, without its secrets), `frames` (protocol
-//! messages), `transaction` (what a transaction has written, and when that counts), `changes` (its summary), `expected` and `follower` (the state of the protocol;
-//! pure), then `startup`, `upstream` and `login` (the start of a connection), `open_transaction` (the attempt), `held_answer` (the part of
-//! a response that is held back), `rules` (where rules apply), `connection` (the sockets around all that) and `ending` (how a connection
+//! messages), `parameters` and `value` (hashes of bound values), `transaction` (what a transaction has written, and when that counts),
+//! `changes` (its summary), `expected` and `follower` (the state of the protocol; pure),
+//! then `startup`, `upstream` and `login` (the start of a connection), `open_transaction` (the attempt), `held_answer` (the part of
+//! a response that is held back), `rules` (where rules apply), `refusal` (what replaces a refused statement), `connection` (the sockets around all that) and `ending` (how a connection
 //! and its attempts end).
 
 mod changes;
@@ -16,7 +17,9 @@ mod frames;
 mod held_answer;
 mod login;
 mod open_transaction;
+mod parameters;
 mod password;
+mod refusal;
 mod rules;
 mod scanner;
 mod startup;
@@ -25,6 +28,7 @@ mod statement;
 mod tests;
 mod transaction;
 mod upstream;
+mod value;
 mod word;
 
 use std::sync::Arc;

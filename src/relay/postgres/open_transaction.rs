@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::statement::Statement;
+use super::statement::{Statement, StatementKind};
 use super::transaction::{TransactionOutcome, TransactionWrites};
 use crate::attempt::fault;
 use crate::faults::{FaultDecision, FaultPoint, InjectedResponse, MatchFacts, MatchedRules, Rules, comparable_sql};
@@ -162,6 +162,24 @@ impl OpenTransaction {
         fault::ask(handle, |_| {
             rules.ask_again(FaultPoint::Before, &facts, &[], matched_rules)
         })
+    }
+
+    /// Returns whether the first of these statements that a rule selects is a COMMIT, or follows one.
+    pub(super) fn reaches_commit(&self, rules: &Rules, rule: &str, statements: &[Statement]) -> bool {
+        let scope = self.handle.scope().name();
+        let is_selected = |statement: &Statement| {
+            let facts = MatchFacts {
+                operation: Some(statement.operation()),
+                sql: &[comparable_sql(&statement.text)],
+                scope: Some(&scope),
+                ..MatchFacts::new(self.provider)
+            };
+            rules.selects(rule, &facts)
+        };
+        let commit = statements
+            .iter()
+            .position(|statement| statement.kind == StatementKind::Commit);
+        commit.is_some_and(|commit| !statements[..commit].iter().any(is_selected))
     }
 
     /// Counts the result of the transaction, and asks the rules about it in the same step.

@@ -6,6 +6,7 @@ use super::connection::PostgresConnection;
 use super::follower::StatementRequest;
 use super::frames::error;
 use super::open_transaction::{AnswerDecision, OpenTransaction};
+use super::statement::Statement;
 use crate::attempt::{AfterCommit, BeforeCommit, watch_client};
 use crate::faults::{FaultDecision, InjectedResponse, LossKind};
 use crate::ledger::{Fate, Outcome};
@@ -44,7 +45,7 @@ impl PostgresConnection {
                 self.forward();
                 Ok(())
             }
-            Ok(Some(fault)) => self.before(fault).await,
+            Ok(Some(fault)) => self.before(fault, &ask.statements).await,
         }
     }
 
@@ -57,7 +58,7 @@ impl PostgresConnection {
     }
 
     /// Applies a rule that fired before a statement is forwarded.
-    async fn before(&mut self, fault: FaultDecision) -> Result<(), Ending> {
+    async fn before(&mut self, fault: FaultDecision, statements: &[Statement]) -> Result<(), Ending> {
         if fault.waits() {
             self.flush().await;
         }
@@ -66,6 +67,7 @@ impl PostgresConnection {
             return Ok(());
         };
         let pipeline = &self.relay.context.pipeline;
+        let is_commit = open_transaction.reaches_commit(&pipeline.rules, &fault.rule, statements);
         let applying = pipeline.apply_before(fault, &mut open_transaction.handle, &gone);
         let applied = watch_client(client_left, &gone, applying).await;
         if gone.is_cancelled() {
@@ -78,7 +80,7 @@ impl PostgresConnection {
                 if let Some(open_transaction) = &mut self.open_transaction {
                     open_transaction.refuse(answer);
                 }
-                let bytes = self.follower.refuse();
+                let bytes = self.follower.refuse(is_commit);
                 self.forward_bytes(&bytes);
             }
             BeforeCommit::ClientLeft => {

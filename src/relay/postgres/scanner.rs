@@ -1,7 +1,5 @@
 //! A scanner that splits SQL text into statements, byte by byte.
 
-use std::sync::Arc;
-
 use super::password;
 use super::statement::{SqlToken, Statement, StatementBuilder};
 
@@ -87,7 +85,7 @@ impl StatementScanner {
         if let Some(token) = last_token(&self.state, &self.word) {
             builder.take(token);
         }
-        builder.finish(self.redacted_text())
+        self.statement(builder)
     }
 
     /// Ends the text and returns its last statement, if there is one.
@@ -257,13 +255,19 @@ impl StatementScanner {
     }
 
     fn end_statement(&mut self) -> Option<Statement> {
-        let text = self.redacted_text();
+        let builder = std::mem::take(&mut self.builder);
+        let statement = self.statement(builder);
         self.text.clear();
-        std::mem::take(&mut self.builder).finish(text)
+        statement
     }
 
-    fn redacted_text(&self) -> Arc<str> {
-        password::clean(&String::from_utf8_lossy(self.text.trim_ascii_end())).into()
+    fn statement(&self, builder: StatementBuilder) -> Option<Statement> {
+        let text = password::clean(&String::from_utf8_lossy(self.text.trim_ascii_end()));
+        Some(Statement {
+            is_cut: self.text.len() >= MAX_STATEMENT_TEXT,
+            backslash_escapes: self.backslash_escapes,
+            ..builder.finish(text.into())?
+        })
     }
 }
 

@@ -3,14 +3,19 @@
 use std::sync::Arc;
 
 use super::explain::Explain;
+use super::value::SqlValue;
 use super::word::SqlWord;
 use crate::ledger::escape_non_utf8;
 
 /// A statement of a message.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Statement {
     /// The beginning of its text, without leading comments.
     pub(super) text: Arc<str>,
+    /// Whether the text is only a part of it.
+    pub(super) is_cut: bool,
+    /// Whether a backslash escapes the next byte in each of its strings.
+    pub(super) backslash_escapes: bool,
     /// The kind of statement.
     pub(super) kind: StatementKind,
     /// Whether it writes something that its tag does not count: a CTE that writes, `SELECT … INTO`, `CREATE … AS`, `EXPLAIN ANALYZE` of a
@@ -18,10 +23,18 @@ pub(super) struct Statement {
     pub(super) writes_uncounted: bool,
     /// The name of a savepoint or prepared statement in it.
     pub(super) name: Option<Box<str>>,
+    /// Whether it has `DO UPDATE`, which may stand beyond the end of the text.
+    pub(super) updates_on_conflict: bool,
+    /// For an EXECUTE, the text of the statement that it runs.
+    pub(super) prepared_text: Option<Arc<str>>,
+    /// The ids of its parameters' types, as far as the client or the server has named them.
+    pub(super) parameter_types: Arc<[u32]>,
+    /// The values that are bound to it, if it writes.
+    pub(super) parameters: Arc<[SqlValue]>,
 }
 
 /// The kinds of statements that the relay distinguishes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum StatementKind {
     Select,
     Insert,
@@ -41,6 +54,7 @@ pub(super) enum StatementKind {
     /// EXPLAIN ANALYZE of an EXECUTE, which writes if the prepared statement does.
     ExplainExecute,
     Deallocate,
+    #[default]
     Other,
 }
 
@@ -112,10 +126,13 @@ impl Statement {
             _ => (kind, self.writes_uncounted),
         };
         Self {
-            text: Arc::clone(&by.text),
+            is_cut: self.is_cut || by.is_cut,
             kind,
             writes_uncounted,
             name: None,
+            updates_on_conflict: self.updates_on_conflict,
+            prepared_text: Some(Arc::clone(&self.text)),
+            ..by.clone()
         }
     }
 }
@@ -176,6 +193,7 @@ pub(super) struct StatementBuilder {
     to: bool,
     from: bool,
     two_phase: bool,
+    updates_on_conflict: bool,
 }
 
 impl StatementBuilder {
@@ -287,6 +305,7 @@ impl StatementBuilder {
         }
         self.into |= word == SqlWord::Into;
         self.two_phase |= word == SqlWord::Prepared;
+        self.updates_on_conflict |= (self.last, word) == (SqlWord::Do, SqlWord::Update);
         match word {
             SqlWord::From if !self.to => self.from = true,
             SqlWord::To if !self.from => self.to = true,
@@ -337,6 +356,8 @@ impl StatementBuilder {
             kind,
             writes_uncounted,
             name,
+            updates_on_conflict: self.updates_on_conflict,
+            ..Statement::default()
         })
     }
 

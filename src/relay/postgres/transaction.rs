@@ -82,10 +82,9 @@ impl TransactionFollower {
         let writes_uncounted = statement.is_some_and(|s| s.writes_uncounted);
         let kind = statement.map(|s| s.kind);
         let word = first_word(tag);
-        if matches!(word, "INSERT" | "UPDATE" | "DELETE" | "MERGE") || kind == Some(StatementKind::CopyFrom) {
+        let is_write = matches!(word, "INSERT" | "UPDATE" | "DELETE" | "MERGE" | "CALL" | "DO");
+        if is_write || writes_uncounted || kind == Some(StatementKind::CopyFrom) {
             self.writes.by_statement.add(statement, row_count);
-        } else if writes_uncounted || matches!(word, "CALL" | "DO") {
-            self.writes.by_statement.add(statement, None);
         }
         match word {
             "INSERT" | "UPDATE" | "DELETE" | "MERGE" => {
@@ -118,9 +117,9 @@ impl TransactionFollower {
     pub(super) fn pause(&mut self, portal: &str, statement: &Statement, rows: u64) {
         if statement.counts_rows() {
             self.add(Some(rows));
-            self.writes.by_statement.add(Some(statement), Some(rows));
         }
         if statement.may_pause() {
+            self.writes.by_statement.add(Some(statement), Some(rows));
             self.writes.paused.insert(portal.into());
         }
     }

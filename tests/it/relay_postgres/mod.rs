@@ -10,6 +10,8 @@ mod logins;
 mod lost;
 mod oracle;
 mod portals;
+mod refused_commit;
 mod server;
 mod statements;
+mod summaries;
 mod unseen;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::super::UntrackedReason;
 use super::super::expected::ExpectedMessage;
 use super::super::frames::{PostgresMessage, message, text};
+use super::super::parameters;
 use super::super::scanner::StatementScanner;
 use super::super::statement::{Statement, StatementKind};
 use super::{
@@ -39,10 +40,16 @@ impl ProtocolFollower {
                 let mut body = message.body();
                 let (portal, statement) = (name(&mut body)?, name(&mut body)?);
                 let statement = self.names.statement(&statement, &self.sent);
+                let statement = statement.map(|statement| with_values(statement, body));
                 before = self.fetch_remaining_rows(&portal);
                 self.expect(ExpectedMessage::Bind(portal, statement));
             }
-            b'D' => self.expect(ExpectedMessage::Describe),
+            b'D' => {
+                let statement = message.body().strip_prefix(b"S");
+                self.expect(ExpectedMessage::Describe(
+                    statement.and_then(|mut rest| name(&mut rest).ok()),
+                ));
+            }
             b'C' => {
                 let (kind, mut rest) = message.body().split_first().ok_or_else(truncated_message)?;
                 let (kind, closed) = (*kind, name(&mut rest)?);
@@ -194,7 +201,10 @@ impl ProtocolFollower {
                 unfinished_statement
             }
         };
-        let statement = statement.unwrap_or_else(empty);
+        let statement = Statement {
+            parameter_types: end.map(|end| parameters::types(&body[end + 1..])).unwrap_or_default(),
+            ..statement.unwrap_or_default()
+        };
         self.expect(ExpectedMessage::Parse(name, Arc::new(statement)));
         Ok(())
     }
@@ -259,13 +269,12 @@ impl ProtocolFollower {
     }
 }
 
-fn empty() -> Statement {
-    Statement {
-        text: "".into(),
-        kind: StatementKind::Other,
-        writes_uncounted: false,
-        name: None,
+/// Gives a statement that writes the values of its Bind.
+fn with_values(mut statement: Arc<Statement>, bind: &[u8]) -> Arc<Statement> {
+    if statement.counts_rows() || statement.writes_uncounted {
+        Arc::make_mut(&mut statement).parameters = parameters::values(bind, &statement.parameter_types);
     }
+    statement
 }
 
 fn name(body: &mut &[u8]) -> Result<Box<str>, UntrackedReason> {

@@ -6,6 +6,7 @@ use super::super::UntrackedReason;
 use super::super::expected::{ExpectedMessage, PreparedNames};
 use super::super::frames::{PostgresMessage, message, text};
 use super::super::held_answer::AnswerPart;
+use super::super::parameters;
 use super::{ProtocolFollower, ServerEvent, truncated_message};
 
 impl ProtocolFollower {
@@ -17,6 +18,11 @@ impl ProtocolFollower {
         if let (Some(ExpectedMessage::Rest(..)), b'D' | b'C') = (self.sent.front(), tag) {
             return self.unfetched_rows(&message);
         }
+        if let (Some(ExpectedMessage::Refusal(_)), b'1' | b'2' | b'3' | b'C') = (self.sent.front(), tag) {
+            // These answer the ROLLBACK that stands for a refused COMMIT.
+            self.part = None;
+            return Ok(());
+        }
         if matches!(tag, b'T' | b'D' | b'C' | b'E' | b'G' | b'H' | b'I') {
             self.begin_next_attempt();
         }
@@ -26,9 +32,14 @@ impl ProtocolFollower {
             b'N' | b'A' => {}
             b'S' => self.parameter(&body),
             b'D' => self.rows += 1,
-            b'd' | b't' | b'V' => {}
+            b'd' | b'V' => {}
+            b't' => {
+                if let Some(ExpectedMessage::Describe(Some(name))) = self.sent.front() {
+                    self.names.describe(name, parameters::types(&body));
+                }
+            }
             b'T' | b'n' => {
-                if let Some(ExpectedMessage::Describe) = self.sent.front() {
+                if let Some(ExpectedMessage::Describe(_)) = self.sent.front() {
                     self.pop();
                 }
             }
