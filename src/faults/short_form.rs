@@ -50,7 +50,7 @@ pub(crate) fn read_line(line: &str) -> Result<ReadRules, String> {
     let mut read = read_short(text.trim_end(), line)?;
     if read.warning.is_none() && former_syntax::holds_field(&line[syntax::comment_start(line, 0)..]) {
         read.warning = Some(format!(
-            "in `{line}`, fields follow a `#`, which may or may not begin a comment. If this is what you mean, write it so: {}",
+            "`{line}` has fields after a `#`, and is read as {}. Write that, or give the comment a line of its own",
             read.rules[0]
         ));
     }

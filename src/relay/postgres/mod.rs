@@ -2,9 +2,9 @@
 //!
 //! In reading order: `scanner`, `statement`, `explain`, `word` and `password` (parsing SQL, without its secrets), `frames` (protocol
 //! messages), `parameters` and `value` (hashes of bound values), `transaction` (what a transaction has written, and when that counts),
-//! `changes` (its summary), `expected` and `follower` (the state of the protocol; pure),
+//! `changes` (its summary), `expected` and `follower` (the state of the protocol; pure), `refusal` (what replaces a refused statement),
 //! then `startup`, `upstream` and `login` (the start of a connection), `open_transaction` (the attempt), `held_answer` (the part of
-//! a response that is held back), `rules` (where rules apply), `refusal` (what replaces a refused statement), `connection` (the sockets around all that) and `ending` (how a connection
+//! a response that is held back), `rules` (where rules apply), `connection` (the sockets around all that) and `ending` (how a connection
 //! and its attempts end).
 
 mod changes;

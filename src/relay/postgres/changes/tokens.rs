@@ -97,8 +97,11 @@ struct Lexer<'t> {
 impl<'t> Lexer<'t> {
     /// Reads tokens up to a closing sign, or to the end of the text if that sign is empty.
     fn until(&mut self, closing: &str, depth: usize) -> Option<Vec<Token>> {
+        if depth >= MAX_DEPTH {
+            return None;
+        }
         let mut tokens = Vec::new();
-        while depth < MAX_DEPTH {
+        loop {
             self.skip_blanks();
             if self.rest.is_empty() {
                 return closing.is_empty().then_some(tokens);
@@ -115,7 +118,6 @@ impl<'t> Lexer<'t> {
                 _ => token,
             });
         }
-        None
     }
 
     fn token(&mut self) -> Option<Token> {
