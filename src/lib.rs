@@ -28,6 +28,8 @@
 //! - [`client`]: a client for the admin API.
 //! - `firewall`: keeps started processes from connecting to web and mail ports.
 //! - `input`: the one reader of users' files and standard input.
+//! - `replace`: the one writer of users' files.
+//! - `blocking`: slow work and long waits for locks, beside the runtime's other tasks.
 //! - `terminal`: users' text made safe to print.
 //! - `text`: the words of a name, and UUIDs.
 //! - `compression`: compressed HTTP bodies.
@@ -35,6 +37,7 @@
 
 pub mod admin;
 pub mod attempt;
+mod blocking;
 pub mod cli;
 pub mod client;
 mod compression;
@@ -57,6 +60,7 @@ pub mod n8n;
 pub mod net;
 pub mod page;
 pub mod relay;
+mod replace;
 pub mod server;
 pub mod store;
 pub mod suite;

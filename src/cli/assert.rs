@@ -13,7 +13,7 @@ use super::target::SuiteTarget;
 use super::{CommandError, CommandOutcome, Console};
 use crate::client::{CALL_TIMEOUT, SuiteClient, SuiteReply};
 use crate::input;
-use crate::{duration, expect};
+use crate::{duration, expect, replace};
 
 /// The arguments of `ackdrop assert`.
 #[derive(Debug, clap::Args)]
@@ -65,7 +65,7 @@ impl Assert {
                 // If standard output is a file, opening it again would write from its start, and the text below would overwrite that.
                 console.out.write_all(report.as_bytes())
             } else {
-                junit::write(file, &report)
+                replace::file(file, report.as_bytes())
             };
             written.map_err(|error| CommandError::Usage(format!("cannot write {}: {error}", file.display())))?;
         }

@@ -71,13 +71,13 @@ impl Record {
             _ => usage(&format!("cannot write {}: {error}", output.display())),
         })?;
         let recorded = self.record(&host, &name, console).await;
-        match &recorded {
-            Ok(text) => std::fs::write(&output, text)
-                .map_err(|error| usage(&format!("cannot write {}: {error}", output.display())))?,
-            // It is still empty; what cannot be removed harms nobody.
-            Err(_) => drop(std::fs::remove_file(&output)),
-        }
-        if let Err(why) = Description::parse(&recorded?) {
+        let written = recorded.and_then(|text| match crate::replace::file(&output, text.as_bytes()) {
+            Ok(()) => Ok(text),
+            Err(error) => Err(usage(&format!("cannot write {}: {error}", output.display()))),
+        });
+        // It is still empty; what cannot be removed harms nobody.
+        let text = written.inspect_err(|_| drop(std::fs::remove_file(&output)))?;
+        if let Err(why) = Description::parse(&text) {
             return Err(usage(&format!(
                 "{} is written, but must be mended: {why}",
                 output.display()

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The modules, each with its height: a module may use what is lower, and its own.
-const HEIGHTS: [(&str, u8); 29] = [
+const HEIGHTS: [(&str, u8); 31] = [
     ("deprecated", 13),
     ("fuzzing", 13),
     ("cli", 12),
@@ -27,11 +27,13 @@ const HEIGHTS: [(&str, u8); 29] = [
     ("mime", 2),
     ("store", 2),
     ("ledger", 1),
+    ("blocking", 0),
     ("client", 0),
     ("compression", 0),
     ("duration", 0),
     ("firewall", 0),
     ("input", 0),
+    ("replace", 0),
     ("terminal", 0),
     ("text", 0),
 ];

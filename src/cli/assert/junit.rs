@@ -1,9 +1,6 @@
 //! The result of `ackdrop assert` as JUnit XML, for CI systems.
 
 use std::fmt::Write as _;
-use std::fs;
-use std::io;
-use std::path::Path;
 
 use serde_json::Value;
 
@@ -51,22 +48,6 @@ pub(super) fn failure(texts: &[String], why: &str) -> String {
     };
     let cases: Vec<Case> = texts.iter().map(case).collect();
     render("ackdrop assert", &cases, "0")
-}
-
-/// Writes a report in place, so that a file keeps its permissions, and a link, a pipe or a device works too.
-pub(in crate::cli) fn write(file: &Path, text: &str) -> io::Result<()> {
-    fs::write(file, text).map_err(|error| check_folder(file).err().unwrap_or(error))
-}
-
-/// Fails if the folder for a file does not exist.
-pub(in crate::cli) fn check_folder(file: &Path) -> io::Result<()> {
-    match file.parent() {
-        Some(folder) if !folder.as_os_str().is_empty() && !folder.exists() => Err(io::Error::new(
-            io::ErrorKind::NotFound,
-            format!("there is no folder {}", folder.display()),
-        )),
-        _ => Ok(()),
-    }
 }
 
 /// Renders test cases as one suite.
@@ -162,11 +143,7 @@ fn escape(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::fs::{OpenOptions, Permissions};
-    use std::io::Read as _;
-    use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _, symlink};
-
-    use super::{escape, write};
+    use super::escape;
 
     #[test]
     fn whatever_a_client_wrote_can_stand_in_xml() {
@@ -174,46 +151,5 @@ mod tests {
             escape("a<b> & \"c\" 'd'\n\u{1b}[2J\u{0}é\u{ffff}"),
             "a&lt;b&gt; &amp; &quot;c&quot; &apos;d&apos;&#10;\u{fffd}[2J\u{fffd}é\u{fffd}"
         );
-    }
-
-    #[test]
-    fn a_report_goes_to_what_is_there_and_replaces_nothing() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name);
-        write(&path("real.xml"), "one, and longer").unwrap();
-        std::fs::set_permissions(path("real.xml"), Permissions::from_mode(0o640)).unwrap();
-        symlink("real.xml", path("link.xml")).unwrap();
-        write(&path("link.xml"), "two").unwrap();
-        assert!(path("link.xml").is_symlink());
-        assert_eq!(std::fs::read_to_string(path("real.xml")).unwrap(), "two");
-        assert_eq!(std::fs::metadata(path("real.xml")).unwrap().mode() & 0o777, 0o640);
-
-        let made = std::process::Command::new("mkfifo").arg(path("pipe")).status();
-        assert!(made.unwrap().success());
-        // A pipe opened for reading and writing does not block, and keeps the text until it is read.
-        let mut pipe = OpenOptions::new().read(true).write(true).open(path("pipe")).unwrap();
-        write(&path("pipe"), "three").unwrap();
-        assert!(std::fs::metadata(path("pipe")).unwrap().file_type().is_fifo());
-        let mut read = [0; 5];
-        pipe.read_exact(&mut read).unwrap();
-        assert_eq!(&read, b"three");
-        assert_eq!(
-            std::fs::read_dir(folder.path()).unwrap().count(),
-            3,
-            "nothing else is left"
-        );
-    }
-
-    #[test]
-    fn a_folder_that_is_missing_is_named() {
-        let folder = tempfile::tempdir().unwrap();
-        let message = write(&folder.path().join("none/junit.xml"), "x")
-            .unwrap_err()
-            .to_string();
-        assert!(
-            message.starts_with("there is no folder ") && message.ends_with("/none"),
-            "{message}"
-        );
-        assert!(write(folder.path(), "x").is_err());
     }
 }

@@ -191,11 +191,11 @@ fn junit(set: &DrillSet) -> String {
 }
 
 pub(super) fn check_folder(file: &Path) -> Result<(), CommandError> {
-    junit::check_folder(file).map_err(|error| cannot_write(file, &error))
+    crate::replace::check_folder(file).map_err(|error| cannot_write(file, &error))
 }
 
 pub(super) fn write(file: &Path, text: &str) -> Result<(), CommandError> {
-    junit::write(file, text).map_err(|error| cannot_write(file, &error))
+    crate::replace::file(file, text.as_bytes()).map_err(|error| cannot_write(file, &error))
 }
 
 fn cannot_write(file: &Path, error: &io::Error) -> CommandError {

@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::trust_store::trust_store;
-use crate::input;
+use crate::{input, replace};
 
 /// The variables that name all certificate authorities that a program trusts.
 pub(super) const BUNDLE_VARIABLES: [&str; 4] =
@@ -69,7 +69,7 @@ pub(super) fn write(folder: &Path, pem: &[u8], inherited: &dyn Fn(&str) -> Optio
     ];
     files
         .into_iter()
-        .try_for_each(|(name, content)| replace(&folder.join(name), content))
+        .try_for_each(|(name, content)| update(&folder.join(name), content))
 }
 
 /// Joins the certificates of files, each once, and adds ackdrop's.
@@ -94,14 +94,12 @@ fn bundle(mut files: Vec<String>, pem: &[u8]) -> Vec<u8> {
     [text.as_bytes(), OWN_CA.as_bytes(), pem].concat()
 }
 
-/// Writes a file so that a program that starts meanwhile reads the old one or the new one, whole.
-fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+/// Writes a file, unless it has this content already.
+fn update(path: &Path, content: &[u8]) -> io::Result<()> {
     if std::fs::read(path).is_ok_and(|old| old == content) {
         return Ok(());
     }
-    let beside = path.with_extension(format!("{:016x}", fastrand::u64(..)));
-    std::fs::write(&beside, content)?;
-    std::fs::rename(beside, path)
+    replace::file(path, content)
 }
 
 /// Removes the files of a server that has ended.

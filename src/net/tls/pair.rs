@@ -1,8 +1,7 @@
 //! The CA's certificate and key, and the two files that store them.
 
-use std::fs::{self, File, OpenOptions, Permissions};
-use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::fs::{self, File};
+use std::io;
 use std::path::Path;
 
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, KeyPair, KeyUsagePurpose, PublicKeyData};
@@ -143,26 +142,8 @@ fn read(path: &Path) -> Result<Option<String>, TlsError> {
     }
 }
 
-/// Writes a new file and renames it to `path`, so that nobody reads a half-written one. The caller must hold the folder's lock.
 fn write_whole(path: &Path, content: &[u8], mode: u32) -> Result<(), TlsError> {
-    let beside = path.with_extension("new");
-    // A file left by a crash may have the wrong mode.
-    match fs::remove_file(&beside) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(at(&beside)(error)),
-        _ => {}
-    }
-    let write = || {
-        let mut file = OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .mode(mode)
-            .open(&beside)?;
-        file.set_permissions(Permissions::from_mode(mode))?;
-        file.write_all(content)?;
-        file.sync_all()?;
-        fs::rename(&beside, path)
-    };
-    write().map_err(at(path))
+    crate::replace::file_with_mode(path, content, mode).map_err(at(path))
 }
 
 fn at(path: &Path) -> impl FnOnce(io::Error) -> TlsError {

@@ -115,3 +115,27 @@ fn a_repeated_key_in_a_seed_and_a_json_body_that_is_none_get_a_warning() {
         "{err}"
     );
 }
+
+#[test]
+fn a_write_that_fails_leaves_the_old_file_and_nothing_else() {
+    let folder = tempfile::tempdir().unwrap();
+    let (report, served) = (folder.path().join("junit.xml"), Served::start(&[], &[]));
+    // With a second link, the file is overwritten and not renamed.
+    for names in [1, 2] {
+        std::fs::write(&report, "old").unwrap();
+        if names == 2 {
+            std::fs::hard_link(&report, folder.path().join("twin.xml")).unwrap();
+        }
+        // A limit on the size of files stands for a full disk.
+        let mut command = std::process::Command::new("sh");
+        command.args(["-c", r#"trap '' XFSZ; ulimit -f 1; exec "$0" "$@""#]);
+        command.arg(ackdrop(&[]).get_program());
+        command
+            .args(["assert", "--url", &served.url("http"), "--junit"])
+            .arg(&report);
+        let (code, _, err) = run(command.args((1..40).map(|most| format!("stripe.charge < {most}"))));
+        assert!(code == 2 && err.contains("cannot write"), "{err}");
+        assert_eq!(std::fs::read_to_string(&report).unwrap(), "old");
+        assert_eq!(std::fs::read_dir(&folder).unwrap().count(), names);
+    }
+}
