@@ -33,7 +33,10 @@ pub(super) async fn trigger(
         base_url = format!("{base_url}/~{scope}");
     }
     let (store, stripe) = (&admin.pipeline.store, &admin.mocks.stripe);
-    let result = store.modify(&scope, |tx| stripe.trigger(tx, &trigger, &base_url));
+    let result = store.modify_if_room(&scope, |tx| {
+        tx.set_input_size(body.len());
+        stripe.trigger(tx, &trigger, &base_url)
+    });
     let result = result.map_err(no_room)?;
     let result = result.map_err(|why| AdminError::bad(format!("nothing was triggered: {why}")))?;
     Ok(super::answer(StatusCode::CREATED, &result))
@@ -48,7 +51,7 @@ pub(super) async fn retry(
     let endpoints = admin
         .pipeline
         .store
-        .modify(&scope, |tx| delivery::resend(tx, &id, None));
+        .modify_if_room(&scope, |tx| delivery::resend(tx, &id, None));
     let missing = || super::error(StatusCode::NOT_FOUND, format!("the scope `{scope}` has no such event"));
     let endpoints = endpoints.map_err(no_room)?.ok_or_else(missing)?;
     Ok(super::answer(

@@ -1,10 +1,12 @@
 //! The limit on the memory of all worlds together. Past it, the oldest objects that nothing needs any more leave.
 
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use parking_lot::Mutex;
 
 use super::NoRoom;
 use super::table::LAST_INITIAL;
+use crate::blocking;
 
 /// The share of the limit, in percent, at which the log warns that objects will soon leave.
 const NEAR: u64 = 80;
@@ -91,10 +93,10 @@ impl Memory {
     /// Returns whether there is room now, or another attempt is making some.
     pub(super) fn make_room(&self, spare: u64, mut evict: impl FnMut(u64) -> Eviction) -> bool {
         let mut horizon = match self.horizon.try_lock() {
-            Ok(horizon) => horizon,
+            Some(horizon) => horizon,
             // The other attempt will hardly find room, or not as much, so this one must not count on it.
-            Err(_) if spare > 0 || self.is_exhausted.load(Ordering::Relaxed) => super::lock(&self.horizon),
-            Err(_) => return true,
+            None if spare > 0 || self.is_exhausted.load(Ordering::Relaxed) => blocking::lock(&self.horizon),
+            None => return true,
         };
         while self.is_full(spare) {
             let Eviction { objects, visited } = evict(*horizon);

@@ -6,6 +6,7 @@
 //! - Each change names the generation of its world. After a reset the generation is another, and the change does nothing.
 //! - No lock is held across an await. Lock order: world, then rules, then journal.
 
+mod admission;
 mod due_queue;
 mod findings;
 mod freeing;
@@ -24,12 +25,14 @@ mod worlds;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError};
 
+use parking_lot::RwLock;
 use time::{Duration, OffsetDateTime};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use crate::blocking;
 use crate::ledger::{Arrival, FormerName, Ledger, ProviderCounts, ScopeCounts};
 use freeing::Freeing;
 
@@ -250,7 +253,8 @@ impl Store {
 
     /// Does the same, and lets `read` see the counts of each scope at the moment at which they are added.
     pub(crate) fn total_and(&self, mut read: impl FnMut(&ScopeCounts)) -> Snapshot {
-        let _no_reset = self.0.resetting.read().unwrap_or_else(PoisonError::into_inner);
+        self.wait_for_transactions(None);
+        let _no_reset = blocking::read(&self.0.resetting);
         let mut providers: BTreeMap<Arc<str>, ProviderCounts> = BTreeMap::new();
         for world in self.0.worlds.all() {
             let state = world.lock();
@@ -311,8 +315,9 @@ impl Store {
     /// The duration does not depend on the amount of data: a thread frees large old states afterwards. If that thread is still busy with an
     /// earlier reset, the next large reset waits for it, without holding a lock.
     pub fn reset(&self, scope: Option<&Scope>, on_reset: impl FnOnce()) {
+        self.wait_for_transactions(scope);
         // Two resets that lock many worlds could deadlock. Nothing else holds more than one world's lock.
-        let no_other_reset = self.0.resetting.write().unwrap_or_else(PoisonError::into_inner);
+        let no_other_reset = blocking::write(&self.0.resetting);
         let worlds: Vec<_> = match scope {
             Some(scope) => self.0.worlds.get(scope).into_iter().collect(),
             None => {
@@ -377,6 +382,14 @@ impl Store {
         self.0.now().saturating_add(advanced.unwrap_or(Duration::ZERO))
     }
 
+    /// Waits for the running transaction of one world, or of each. Waiting for a slow one under `resetting` would hold up other scopes.
+    fn wait_for_transactions(&self, scope: Option<&Scope>) {
+        let worlds = scope.map_or_else(|| self.0.worlds.all(), |scope| Vec::from_iter(self.0.worlds.get(scope)));
+        for world in worlds {
+            drop(world.lock());
+        }
+    }
+
     fn since(&self) -> OffsetDateTime {
         *lock(&self.0.since)
     }
@@ -385,7 +398,7 @@ impl Store {
         if let Some(world) = self.0.worlds.get(scope) {
             return Ok(world);
         }
-        let _no_reset = self.0.resetting.read().unwrap_or_else(PoisonError::into_inner);
+        let _no_reset = blocking::read(&self.0.resetting);
         self.0.worlds.get_or_make(scope, || {
             let world = self.0.begin(scope);
             world.update_timer(&world.lock());

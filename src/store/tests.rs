@@ -268,3 +268,36 @@ fn attempts_at_the_same_moment_do_not_get_past_a_full_memory() {
         }
     });
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn those_who_wait_for_a_slow_transaction_hold_up_no_other_scope() {
+    let store = Store::new(Ledger::new(crate::ledger::JournalLimits::default()));
+    let (locked, is_locked) = tokio::sync::oneshot::channel();
+    let (end, is_ended) = std::sync::mpsc::channel();
+    let slow = std::thread::spawn({
+        let store = store.clone();
+        let transaction = move |_: &mut super::Tx<'_>| {
+            locked.send(()).unwrap();
+            is_ended.recv_timeout(std::time::Duration::from_secs(60))
+        };
+        move || store.modify(&Scope::default(), transaction)
+    });
+    is_locked.await.unwrap();
+    let calls: [fn(&Store); 4] = [
+        |store| store.read(&Scope::default(), |_| {}),
+        |store| drop(store.total()),
+        |store| store.reset(Some(&Scope::default()), || {}),
+        |store| {
+            let other = Scope::parse("other").unwrap();
+            store.modify(&other, |_| {}).unwrap();
+            store.reset(Some(&other), || {});
+        },
+    ];
+    let [.., other] = calls.map(|call| {
+        let store = store.clone();
+        tokio::spawn(async move { call(&store) })
+    });
+    other.await.unwrap();
+    let _ = end.send(());
+    assert_eq!(slow.join().unwrap(), Ok(Ok(())), "the other scope was served first");
+}

@@ -145,14 +145,9 @@ mod tests {
             let left = Duration::seconds(1 + (n as i64 * 7919) % 10_000);
             set(&store, &scope(n), "alarm", Some(left));
         }
-        let began = std::time::Instant::now();
-        for _ in 0..10_000 {
-            assert_eq!(store.first_due(None).unwrap().1, scope(0));
-        }
-        assert!(
-            began.elapsed() < std::time::Duration::from_secs(2),
-            "no world is searched for"
-        );
+        // No world is searched, so one that is locked is not in the way.
+        let first = store.read(&scope(1), |_| store.first_due(None));
+        assert_eq!(first.unwrap().1, scope(0));
         store.advance(Some(&scope(7)), Duration::days(1)).unwrap();
         assert_eq!(store.first_due(None).unwrap().1, scope(7));
         store.reset(Some(&scope(7)), || {});

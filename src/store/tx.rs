@@ -2,6 +2,7 @@
 
 use std::any::Any;
 use std::borrow::Cow;
+use std::collections::HashSet;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::{Arc, LazyLock};
 
@@ -46,6 +47,17 @@ pub(crate) struct Claim {
 }
 
 impl Commit {
+    /// Returns about how many bytes the stored objects take. Only the last version of each counts.
+    pub(super) fn size(&self) -> u64 {
+        let mut seen = HashSet::new();
+        let newest_first = self.changes.iter().rev();
+        newest_first
+            .filter(|change| seen.insert((change.table, &change.partition, &change.id)))
+            .filter_map(|change| change.version.as_ref())
+            .map(|version| version.size() + if version.keeps_input() { self.input_size } else { 0 })
+            .sum()
+    }
+
     /// Adds the changes of a later commit, without its effects.
     pub(super) fn extend(&mut self, later: Self) {
         self.changes.extend(later.changes);

@@ -1,8 +1,9 @@
 //! A world, the state of one scope: plain data behind one mutex.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _};
+use parking_lot::{Mutex, MutexGuard};
 use time::{Duration, OffsetDateTime};
 use tokio_util::sync::CancellationToken;
 
@@ -12,6 +13,7 @@ use super::table::Table;
 use super::timers::Timers;
 use super::tx::{Commit, Tx};
 use super::{InitialState, Scope, Snapshot};
+use crate::blocking;
 use crate::ledger::ScopeCounts;
 
 /// The reservation of a key by an attempt that is in progress.
@@ -145,7 +147,7 @@ impl World {
 
     /// Locks the world. A panic under the lock leaves no partial change, because a commit is applied only after its closure returned.
     pub(crate) fn lock(&self) -> MutexGuard<'_, WorldState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        blocking::lock(&self.state)
     }
 
     /// Removes a key's reservation if it belongs to the attempt. Attempt ids are unique, so this cannot hit a reservation made after a

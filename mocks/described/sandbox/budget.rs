@@ -1,5 +1,7 @@
 //! The limits, and what the current thread has used of them. They grow with the data that a template is given.
 //!
+//! A request that turns out to be slow hands the other tasks of its thread to another one.
+//!
 //! A *run* is one evaluation of one template or expression. A request has many, and they share its time and the memory for their results.
 
 use std::cell::RefCell;
@@ -9,6 +11,7 @@ use std::time::{Duration, Instant};
 use minijinja::{Error, ErrorKind, Value};
 
 use super::size;
+use crate::blocking;
 
 /// The memory that a template may use for any request.
 const BASE_BYTES: usize = 64 << 20;
@@ -20,6 +23,8 @@ pub(super) const MAX_BYTES: usize = 1 << 30;
 const BASE_ITERATIONS: usize = 2_000_000;
 /// The comparisons in one call of a filter, which nothing can interrupt.
 const MAX_COMPARISONS: usize = 1_000_000_000;
+/// The size in bytes above which making a value may have taken noticeable time.
+const LARGE_VALUE: usize = 64 << 10;
 /// The time of a request. It ends what is slow but stays within the other limits.
 const MAX_TIME: Duration = Duration::from_secs(30);
 
@@ -39,7 +44,10 @@ pub(super) enum Slot {
 
 /// What a request has used.
 struct Usage {
-    deadline: Instant,
+    began: Instant,
+    time_limit: Duration,
+    /// When the thread's other tasks will have waited long enough.
+    next_hand_over: Instant,
     /// The bytes of output and results.
     retained: usize,
     /// The bytes of the largest data that was measured.
@@ -71,8 +79,16 @@ impl Drop for RequestGuard {
 
 /// Does work whose runs share one budget. Also returns which limit was exceeded, since a failed expression only looks undefined.
 pub(in crate::mocks::described) fn as_one_request<R>(work: impl FnOnce() -> R) -> (R, Option<String>) {
+    as_one_request_within(MAX_TIME, work)
+}
+
+/// Does the same with another time limit.
+pub(super) fn as_one_request_within<R>(time_limit: Duration, work: impl FnOnce() -> R) -> (R, Option<String>) {
+    let began = Instant::now();
     let _outer = RequestGuard(USAGE.replace(Some(Usage {
-        deadline: Instant::now() + MAX_TIME,
+        began,
+        time_limit,
+        next_hand_over: began + blocking::PATIENCE,
         retained: 0,
         input_bytes: 0,
         exceeded: None,
@@ -115,6 +131,9 @@ pub(super) fn hold(slot: Slot, bytes: usize) -> Result<(), Error> {
             *largest = bytes.max(*largest);
         }
     });
+    if bytes > LARGE_VALUE {
+        check_time()?;
+    }
     check_room(0)
 }
 
@@ -167,8 +186,14 @@ pub(super) fn exceed(why: String) -> Error {
 }
 
 fn check_time() -> Result<(), Error> {
-    if Instant::now() > with_usage(|usage| usage.deadline) {
-        return Err(exceed(format!("takes more than {} seconds", MAX_TIME.as_secs())));
+    let now = Instant::now();
+    let (began, time_limit, next_hand_over) = with_usage(|usage| (usage.began, usage.time_limit, usage.next_hand_over));
+    if now - began >= time_limit {
+        return Err(exceed(format!("takes more than {} seconds", time_limit.as_secs())));
+    }
+    if now >= next_hand_over {
+        blocking::offer_worker();
+        with_usage(|usage| usage.next_hand_over = Instant::now() + blocking::PATIENCE);
     }
     Ok(())
 }

@@ -8,7 +8,10 @@ use minijinja::{Environment, Error, ErrorKind, Expression, State, Value, context
 use super::budget::{self, Slot};
 use super::namespace::Namespace;
 use super::{estimate, size};
+use crate::blocking;
 
+/// The comparisons above which a filter is slow. Nothing can interrupt it, so other tasks leave its thread first.
+const SLOW_COMPARISONS: usize = 1_000_000;
 /// The filter that runs a check, which is its last argument. A template cannot write this name.
 pub(super) const FILTER: &str = "<check>";
 /// The filters that return one of their arguments or a part of one, and so make nothing.
@@ -114,7 +117,13 @@ fn calculate(operator: &Expression<'_, '_>, left: &Value, right: &Value) -> Resu
 
 /// Applies a filter, unless its result would be too large.
 fn filter(state: &State<'_, '_>, name: &str, arguments: &[Value]) -> Result<Value, Error> {
-    estimate::check_call(name, arguments)?;
+    if estimate::check_call(name, arguments)? > SLOW_COMPARISONS {
+        return blocking::run(|| apply_filter(state, name, arguments));
+    }
+    apply_filter(state, name, arguments)
+}
+
+fn apply_filter(state: &State<'_, '_>, name: &str, arguments: &[Value]) -> Result<Value, Error> {
     match (name, arguments) {
         ("list", [list]) if size::is_measured_list(list) => Ok(list.clone()),
         ("map", [list, inner, rest @ ..]) if !inner.is_kwargs() => map(state, list, inner, rest),

@@ -12,13 +12,15 @@ const WORDS_FACTOR: usize = 8;
 /// The width by which `indent` and `pprint` indent unless told otherwise.
 const DEFAULT_INDENT: usize = 4;
 
-/// Checks that the filter or function of this name can be called with these arguments.
-pub(super) fn check_call(name: &str, arguments: &[Value]) -> Result<(), Error> {
+/// Checks that the filter or function of this name can be called with these arguments. Returns about how many comparisons it makes.
+pub(super) fn check_call(name: &str, arguments: &[Value]) -> Result<usize, Error> {
     let Some((input, rest)) = arguments.split_first() else {
-        return Ok(());
+        return Ok(0);
     };
-    budget::check_comparisons(comparisons(name, input, rest)?)?;
-    budget::check_room(bytes(name, input, rest)?)
+    let comparisons = comparisons(name, input, rest)?;
+    budget::check_comparisons(comparisons)?;
+    budget::check_room(bytes(name, input, rest)?)?;
+    Ok(comparisons)
 }
 
 /// Estimates the bytes of `left * right`.

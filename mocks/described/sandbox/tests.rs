@@ -1,16 +1,24 @@
+use std::sync::mpsc;
+use std::time::Duration;
+
 use minijinja::{AutoEscape, Environment, UndefinedBehavior, Value, context};
 use serde_json::json;
 
-use super::{Program, as_one_request};
+use super::Program;
+use super::budget::as_one_request_within;
+
+/// Does work without a time limit, so that the machine's speed does not decide which limit ends it.
+fn as_one_request<R>(work: impl FnOnce() -> R) -> (R, Option<String>) {
+    as_one_request_within(Duration::MAX, work)
+}
 
 fn values(body: &serde_json::Value) -> Value {
     context! { body }
 }
 
 fn render(source: &str, body: &serde_json::Value) -> String {
-    let rendered = Program::template(source)
-        .unwrap()
-        .render(AutoEscape::Json, &values(body));
+    let program = Program::template(source).unwrap();
+    let (rendered, _) = as_one_request(|| program.render(AutoEscape::Json, &values(body)));
     rendered.unwrap_or_else(|error| panic!("{source}: {error}"))
 }
 
@@ -124,6 +132,27 @@ fn no_template_runs_for_ever() {
     let loops = "{% for a in range(10000) %}".repeat(3) + &"{% endfor %}".repeat(3);
     assert!(exceeded(&loops).contains("loops more than"));
     assert!(exceeded("{{ range(100000) | select('in', range(100000)) }}").contains("compares more than"));
+}
+
+#[test]
+fn a_request_ends_when_its_time_is_up() {
+    let expression = Program::expression("1").unwrap();
+    let (result, exceeded) = as_one_request_within(Duration::ZERO, || expression.evaluate(&Value::UNDEFINED));
+    assert!(result.is_err());
+    assert_eq!(exceeded.unwrap(), "`1` takes more than 0 seconds");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn other_tasks_run_beside_a_slow_request() {
+    let slow = tokio::spawn(async {
+        let (sender, other_task) = mpsc::channel();
+        tokio::spawn(async move { sender.send(()) });
+        let expression = Program::expression("1").unwrap();
+        super::as_one_request(
+            || while other_task.try_recv().is_err() && expression.evaluate(&Value::UNDEFINED).is_ok() {},
+        )
+    });
+    assert_eq!(slow.await.unwrap().1, None, "the other task ended it, and no limit");
 }
 
 #[test]

@@ -12,6 +12,11 @@ use crate::store::{Object, Tx, random_id};
 /// at times that are not documented.
 const RETRIES: [Duration; 3] = [Duration::hours(1), Duration::hours(2), Duration::hours(3)];
 
+/// About how many bytes a delivery takes for its long id, and for its place in the schedule.
+const QUEUED_SIZE: usize = 256;
+/// About how many bytes the task of a delivery takes, without the request's body.
+const TASK_SIZE: usize = 16 << 10;
+
 /// The delivery of an event to an endpoint. It is stored in the event's account, and removed once it is delivered or given up.
 #[derive(Clone, Debug)]
 pub(crate) struct EventDelivery {
@@ -27,6 +32,8 @@ pub(crate) struct EventDelivery {
     is_copy: bool,
     /// The delivery that waits for the end of this one's first try.
     next: Option<Arc<str>>,
+    /// The size of the request's body, once it is taken.
+    body_size: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,6 +63,14 @@ impl Object for EventDelivery {
         match self.state {
             DeliveryState::Due(at) => Some(at),
             DeliveryState::Taken(_) | DeliveryState::Waiting => None,
+        }
+    }
+
+    /// A delivery that is taken has its request in memory until the receiver responds, also while it waits for a connection.
+    fn extra_size(&self) -> usize {
+        match self.state {
+            DeliveryState::Taken(_) => QUEUED_SIZE + TASK_SIZE + self.body_size,
+            DeliveryState::Due(_) | DeliveryState::Waiting => QUEUED_SIZE,
         }
     }
 }
@@ -138,6 +153,7 @@ fn deliveries(tx: &mut Tx<'_>, event: &Arc<str>, kind: &str) -> Vec<EventDeliver
         state: DeliveryState::Due(tx.now()),
         is_copy: false,
         next: None,
+        body_size: 0,
     };
     endpoints.map(delivery).collect()
 }
@@ -184,9 +200,13 @@ impl EventDelivery {
     }
 
     /// Records that requests are being sent.
-    pub(crate) fn take(&self, tx: &mut Tx<'_>, tries: u32) {
+    pub(crate) fn take(&self, tx: &mut Tx<'_>, tries: u32, body_size: usize) {
         let state = DeliveryState::Taken(tries);
-        tx.put(Self { state, ..self.clone() });
+        tx.put(Self {
+            state,
+            body_size,
+            ..self.clone()
+        });
     }
 
     /// Lets the delivery begin that waits for this one.

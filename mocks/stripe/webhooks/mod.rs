@@ -79,7 +79,7 @@ impl Outbox for StripeWebhooks {
 
     fn take(&self, tx: &mut Tx<'_>, due_delivery: &DueDelivery, requests: u32) {
         if let Some(delivery) = find(tx, due_delivery) {
-            delivery.take(tx, requests);
+            delivery.take(tx, requests, due_delivery.body.len());
         }
     }
 
