@@ -1,6 +1,7 @@
 //! `GET /_events` and `GET /_events/stream`: journal entries in the order of their last change, or newest first. The stream also reports
 //! holds. `GET /_events/{id}`: one entry.
 
+mod delivery;
 mod text_search;
 
 use std::convert::Infallible;
@@ -15,6 +16,7 @@ use serde_json::{Value, json};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, watch};
 
+use self::delivery::DeliverySummary;
 use self::text_search::TextSearch;
 use super::query::AdminQuery;
 use super::{AdminContext, AdminError};
@@ -178,7 +180,11 @@ pub(super) async fn show(
         let text = format!("the journal has no attempt `{id}`; GET /_events lists them");
         return Err(super::error(StatusCode::NOT_FOUND, text));
     };
-    super::run_blocking(move || super::answer(StatusCode::OK, &entry.render(MAX_SHOWN_BYTES))).await
+    let view = EntryView {
+        max_bytes: MAX_SHOWN_BYTES,
+        has_summary: false,
+    };
+    super::run_blocking(move || super::answer(StatusCode::OK, &view.render(&entry))).await
 }
 
 /// How much of an entry is shown.
@@ -202,6 +208,9 @@ impl EntryView {
 
     fn render(self, entry: &Entry) -> Value {
         let mut rendered = entry.render(self.max_bytes);
+        if let Some(delivery) = DeliverySummary::of(entry) {
+            rendered["delivery"] = json!(delivery);
+        }
         if self.has_summary {
             rendered["summary"] = json!(summarize(entry));
         }

@@ -70,6 +70,9 @@ pub(super) const ATTEMPT: Type = object!("Attempt" {
     }),
     answer: OrNull(&object! { status: Count, headers: Text, headers_cut: Flag, body: OrNull(&Text) }),
     summary: Optional(&SUMMARY),
+    delivery: Optional(&object! {
+        event_type: OrNull(&Text), url: Text, result: Word(|| vec!["accepted", "rejected", "failed", "dropped", "waiting"]), text: Text,
+    }),
     relay: Optional(&object! {
         bytes: object! { up: Count, down: Count },
         request_end: OrNull(&Time), first_byte: OrNull(&Time), last_byte: OrNull(&Time), fault: OrNull(&Time), client_left: OrNull(&Time),
@@ -260,7 +263,7 @@ pub(super) const STRIPE_TRIGGER: Type = object! {
     run: Optional(&OrNull(&Count)),
 };
 pub(super) const TRIGGERED_EVENT: Type = object! {
-    event: FIELDS, events: List(&object! { id: Text, type: Text, endpoints: Count }),
+    event: FIELDS, events: List(&object! { id: Text, type: Text, endpoints: Count }), warnings: TEXTS,
 };
 pub(super) const RESENT_EVENT: Type = object! { id: Text, endpoints: Count };
 pub(super) const SEARCH_LAG: Type = object! { ids: TEXTS, lag: DURATION };

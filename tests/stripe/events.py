@@ -30,7 +30,8 @@ class Receiver(BaseHTTPRequestHandler):
 
 def save(folder, url, name):
     """Triggers an event, and saves its delivery as NAME.json and NAME.signature."""
-    trigger = [BIN, "stripe", "trigger", name, "--url", url, "--json", "--customer", "cus_ann", "--metadata", "order=17"]
+    customer = "cus_new" if name == "customer.created" else "cus_ann"
+    trigger = [BIN, "stripe", "trigger", name, "--url", url, "--json", "--customer", customer, "--metadata", "order=17"]
     result = json.loads(subprocess.check_output(trigger))
     for _ in result["events"]:
         body, signature = deliveries.get(timeout=30)

@@ -18,7 +18,7 @@ fn trigger(shop: &TestProvider, fields: Value) -> Result<Value, String> {
 #[test]
 fn each_event_has_the_users_fields_and_objects_that_can_be_fetched_and_counts_nothing() {
     assert!(event_names().len() >= 15);
-    for name in event_names() {
+    for name in event_names().into_iter().filter(|name| *name != "customer.created") {
         let shop = TestProvider::open();
         let fields = json!({"event": name, "customer": "cus_ann", "amount": 4321, "currency": "eur", "metadata": {"order": "$amount"}});
         let result = trigger(&shop, fields).unwrap_or_else(|why| panic!("{name}: {why}"));
@@ -131,4 +131,32 @@ fn all_ids_of_a_drills_run_have_its_number_which_is_used_once() {
         assert!(id.contains("_310000001x") && id.ends_with("310000001"), "{id}");
     }
     assert!(trigger(&shop, fields).unwrap_err().contains("a new number"));
+}
+
+#[test]
+fn a_customer_is_created_once() {
+    let shop = TestProvider::open();
+    let fields = json!({"event": "customer.created", "customer": "cus_ann", "email": "ann@example.com", "metadata": {"user": "7"}});
+    let result = trigger(&shop, fields.clone()).unwrap();
+    let customer = &result["event"]["data"]["object"];
+    assert_eq!(customer, &shop.get("/v1/customers/cus_ann").json);
+    assert_eq!(
+        (&customer["email"], &customer["metadata"]),
+        (&fields["email"], &fields["metadata"])
+    );
+    assert_eq!(result["events"].as_array().unwrap().len(), 1);
+    assert!(trigger(&shop, fields).unwrap_err().contains("cus_ann exists already"));
+    assert!(trigger(&shop, json!({"event": "customer.created", "run": 310_000_001})).is_ok());
+}
+
+#[test]
+fn an_email_that_the_customer_does_not_get_is_a_warning() {
+    let shop = TestProvider::open();
+    let warnings = |email: &str| {
+        let fields = json!({"event": "charge.succeeded", "customer": "cus_ann", "email": email});
+        trigger(&shop, fields).unwrap()["warnings"].to_string()
+    };
+    assert_eq!([warnings("ann@example.com"), warnings("ann@example.com")], ["[]", "[]"]);
+    assert!(warnings("bob@example.com").contains("`email` is not used"));
+    assert_eq!(shop.get("/v1/customers/cus_ann").json["email"], "ann@example.com");
 }

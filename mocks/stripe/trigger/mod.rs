@@ -45,6 +45,20 @@ pub(crate) struct Trigger {
     run: Option<u64>,
 }
 
+impl Trigger {
+    /// Returns a warning if the customer exists, and has another email than the given one.
+    fn ignored_email(&self, tx: &Tx<'_>) -> Option<String> {
+        let (email, customer) = (self.email.as_deref()?, tx.get::<Customer>(self.customer.as_deref()?)?);
+        let id = Arc::clone(&customer.id);
+        (json!(ObjectVersion::Customer(customer).plain())["email"] != email).then(|| {
+            format!(
+                "`email` is not used, because the customer {id} exists already; \
+                 change its email with POST /v1/customers/{id}, or name a new customer"
+            )
+        })
+    }
+}
+
 /// Lists the events that can be triggered.
 pub(crate) fn event_names() -> Vec<&'static str> {
     EVENTS.iter().map(|(name, _)| *name).collect()
@@ -78,7 +92,9 @@ impl Stripe {
             tx.number_ids(&run);
         }
         let mut values = StepValues::of(trigger);
-        for step in [&CUSTOMER].into_iter().chain(*steps) {
+        let warnings = Vec::from_iter(trigger.ignored_email(tx));
+        let needs_customer = steps.iter().all(|step| step.saves != CUSTOMER.saves);
+        for step in needs_customer.then_some(&CUSTOMER).into_iter().chain(*steps) {
             // The event can come early, as when the customer's credit pays an invoice. Its last step is then rejected.
             let has_happened = new_events(tx).iter().any(|event| event.kind == *kind);
             match self.run_step(tx, step, &mut values, base_url) {
@@ -111,7 +127,11 @@ impl Stripe {
             api_version: trigger.api_version.as_deref().map(Arc::from),
             ..Event::clone(&stored(&named))
         };
-        let result = json!({"event": ObjectVersion::Event(event.into()).plain(), "events": listed.collect::<Vec<_>>()});
+        let result = json!({
+            "event": ObjectVersion::Event(event.into()).plain(),
+            "events": listed.collect::<Vec<_>>(),
+            "warnings": warnings,
+        });
         events::trim(tx);
         search::note(tx, self.search_lag, search::SearchVisibility::Later);
         Ok(result)
@@ -122,7 +142,10 @@ impl Stripe {
         let mut chosen = Vec::new();
         match (step.saves, given.as_deref()) {
             ("price", Some(id)) => return values.use_price(tx, id),
-            ("customer", Some(id)) if tx.get::<Customer>(id).is_some() => return Ok(()),
+            ("customer", Some(id)) if tx.get::<Customer>(id).is_some() => {
+                let exists = || format!("the customer {id} exists already; name a new one, or leave `customer` out");
+                return step.is_silent.then_some(()).ok_or_else(exists);
+            }
             ("customer", Some(id)) if is_valid_id(id) => chosen.push(("cus_", id)),
             ("customer", Some(_)) => return Err("`customer` must be an id such as cus_123".to_owned()),
             _ => {}

@@ -29,13 +29,14 @@ const fn silent(saves: &'static str, request: &'static str, body: &'static str) 
     }
 }
 
-/// The first step of every trigger. It also creates a customer that the user has named, if there is none with that id.
+/// The first step of a trigger that has no step of its own for the customer. It also creates a customer that the user has named, if there is none with that id.
 pub(super) const CUSTOMER: Step = silent("customer", "POST /v1/customers", r#"{"email": "$email"}"#);
 
 #[rustfmt::skip]
 mod steps {
     use super::{Step, silent, step};
 
+    pub(super) const NEW_CUSTOMER: Step = step("customer", "POST /v1/customers", r#"{"email": "$email", "metadata": "$metadata"}"#);
     pub(super) const CARD: Step = silent("card", "POST /v1/payment_methods/pm_card_visa/attach", r#"{"customer": "$customer"}"#);
     pub(super) const FAILING_CARD: Step = silent("card", "POST /v1/payment_methods/pm_card_chargeCustomerFail/attach", r#"{"customer": "$customer"}"#);
     pub(super) const REMOVE_CARD: Step = silent("card", "POST /v1/payment_methods/$card/detach", "{}");
@@ -92,6 +93,7 @@ pub(super) static EVENTS: &[(&str, &[Step])] = {
         ("charge.succeeded", &[INTENT, PAY]),
         ("checkout.session.completed", &[PRICE, SESSION, COMPLETE]),
         ("checkout.session.expired", &[PRICE, SESSION, EXPIRE]),
+        ("customer.created", &[NEW_CUSTOMER]),
         ("customer.subscription.created", &[CARD, MONTHLY_PRICE, SUBSCRIBE]),
         ("customer.subscription.deleted", &[CARD, MONTHLY_PRICE, SUBSCRIBE, UNSUBSCRIBE]),
         ("customer.subscription.updated", &[CARD, MONTHLY_PRICE, SUBSCRIBE, GIVE_NOTICE]),

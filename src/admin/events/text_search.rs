@@ -6,6 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use percent_encoding::percent_decode_str;
 
+use super::delivery::DeliverySummary;
 use crate::attempt::mail::header;
 use crate::attempt::summarize;
 use crate::ledger::summary::{Fields, Transport};
@@ -114,6 +115,11 @@ fn content(entry: &Entry) -> String {
     lines.extend(catch_all_host(entry.arrival.provider, &head));
     lines.extend(summary.fields.iter().map(|(name, value)| format!("{name}: {value}")));
     lines.extend(decimal_amount(&summary.fields));
+    if let Some(delivery) = DeliverySummary::of(entry) {
+        let copy = if entry.duplicate.is_some() { "sent again" } else { "" };
+        let event_type = delivery.event_type.unwrap_or_default();
+        lines.push(format!("sent event {event_type} {} {copy}", delivery.text));
+    }
     if summary.transport == Transport::Smtp {
         lines.push(email_heading(&head));
     }

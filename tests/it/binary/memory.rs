@@ -149,6 +149,6 @@ fn the_log_warns_when_objects_take_80_percent_of_their_share() {
     for _ in 0..21 {
         assert_eq!(suite.send("POST /google/drive/v3/files", JSON, &file).0, 200);
     }
-    let (_, _, log) = suite.served.terminate();
+    let (_, log) = suite.served.terminate();
     assert!(log.contains("80 %") && !log.contains("--memory is full"), "{log}");
 }

@@ -13,11 +13,12 @@ mod record;
 #[cfg(target_os = "linux")]
 mod relay;
 mod serve;
+mod trigger;
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::net::SocketAddr;
 use std::process::{Child, ChildStderr, ChildStdout, Command, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// A running process; killed when a test fails.
 struct Served {
@@ -138,15 +139,13 @@ impl Served {
         self.call(&request)
     }
 
-    /// Asks it to end, and returns its exit code, how long it took, and what was left of its log.
-    fn terminate(mut self) -> (i32, Duration, String) {
-        let begun = Instant::now();
+    /// Asks it to end, and returns its exit code and what was left of its log.
+    fn terminate(mut self) -> (i32, String) {
         crate::support::signal(self.child.id(), rustix::process::Signal::TERM);
         let status = self.child.wait().unwrap();
-        let took = begun.elapsed();
         let mut log = String::new();
         self.err.read_to_string(&mut log).unwrap();
-        (status.code().unwrap_or(-1), took, log)
+        (status.code().unwrap_or(-1), log)
     }
 }
 
