@@ -2,6 +2,7 @@
 
 import { get, scope, send, withQuery } from './api.js';
 import { sideBySide } from './compare.js';
+import { deliveryResult, isOwnDuplicate } from './deliveries.js';
 import { code, h, paint } from './dom.js';
 import { filterForm, virtualList } from './list.js';
 import { isEmail, providerName } from './names.js';
@@ -36,7 +37,7 @@ export function row(call) {
       'span',
       { class: 'what' },
       h('strong', {}, title),
-      call.duplicate && h('em', {}, ' again'),
+      isOwnDuplicate(call) && h('em', {}, ' again'),
       h('small', {}, refused || unmodelled + unchanged + detail),
     ),
     way(call, true),
@@ -75,7 +76,7 @@ export function calls() {
     if (!opened) return paint(detail, '', () => h('p', { class: 'soft nothing' }, 'Choose a call to see all of it.'));
     try {
       const call = await get(`/_events/${opened}`);
-      const original = call.duplicate && (await originalOf(call));
+      const original = isOwnDuplicate(call) && (await originalOf(call));
       if (String(call.id) === opened) paint(detail, [call, original], () => whole(call, original));
     } catch (error) {
       paint(detail, error.message, () => [
@@ -130,20 +131,20 @@ function whole(call, original) {
     ],
     ['Faults', call.faults.map((fault) => [fault.rule, fault.mode, fault.how].filter(Boolean).join(' ')).join(', ')],
     ['Scope', call.scope],
-    ['Client', call.client],
+    ['Client', !call.delivery && call.client],
     ['Notes', call.notes.map(isolated).join('; ')],
   ].filter(([, value]) => value);
   const mail = call.effects.find(({ kind }) => isEmail(call.provider, kind));
   return [
     h('a', { class: 'back', href: '#calls' }, '← Calls'),
-    h('h2', { class: 'title' }, title, call.duplicate && h('em', {}, ' again')),
+    h('h2', { class: 'title' }, title, isOwnDuplicate(call) && h('em', {}, ' again')),
     h('p', { class: 'soft' }, detail),
-    call.duplicate && repeats(call, original),
+    isOwnDuplicate(call) && repeats(call, original),
     h('div', { class: 'journey' }, !original && way(call), moments(call)),
     mail && h('p', {}, h('a', { href: `#mail/${mail.id}` }, 'Read the email')),
     call.provider === 'stripe-webhooks' && call.key && sendAgain(call),
-    h('h3', {}, 'What the client got'),
-    h('p', {}, got(call)),
+    h('h3', {}, call.delivery ? 'Result' : 'What the client got'),
+    h('p', {}, call.delivery ? deliveryResult(call) : got(call)),
     h(
       'dl',
       { class: 'facts' },
@@ -151,7 +152,7 @@ function whole(call, original) {
     ),
     h('h3', {}, 'Request'),
     recorded(call.line, call.request),
-    h('h3', {}, call.fate === 'answered' || !call.answer ? 'Response' : 'Response, which the client never got'),
+    h('h3', {}, call.fate === 'answered' || !call.answer ? 'Response' : `Response, which the ${call.delivery ? 'sender' : 'client'} never got`),
     call.answer ? recorded(String(call.answer.status), call.answer) : h('p', { class: 'soft' }, 'None.'),
   ];
 }
@@ -180,10 +181,10 @@ function repeats(call, original) {
 }
 
 function moments(call) {
-  const { done, end } = steps(call);
+  const { start, done, end } = steps(call);
   const after = (time) => time && `+${between(call.arrived, time)}`;
   const all = [
-    ['arrived', `${clock(call.arrived)}.${call.arrived.slice(20, 23)}`],
+    [start, `${clock(call.arrived)}.${call.arrived.slice(20, 23)}`],
     [done, after(call.committed)],
     [end, after(call.ended)],
   ];

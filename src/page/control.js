@@ -1,6 +1,7 @@
 // What a person can do to the providers: lose an answer, let another fault happen, release what is held. And the counts.
 
 import { scope, send } from './api.js';
+import { SENDERS } from './deliveries.js';
 import { doing, h, paint, say } from './dom.js';
 import { providerName } from './names.js';
 import { isolated, shortened } from './text.js';
@@ -206,7 +207,7 @@ function full({ limit, used, evicted, refused }) {
 /** Shows the counts of the providers that were called: what each was asked, what it did, what repeats something. */
 export function counts(container, stats) {
   const number = (value, twice) => h('td', twice && value ? { class: 'twice' } : {}, value ? value.toLocaleString('en') : '–');
-  const names = [...called(stats), 'stripe-webhooks', 'deliveries'].filter((name) => stats.providers[name]?.received);
+  const names = [...called(stats), ...SENDERS].filter((name) => stats.providers[name]?.received);
   const memory = full(stats.memory);
   const missed = countUnmatched(stats);
   container.hidden = names.length === 0 && !memory && !missed;
@@ -231,7 +232,10 @@ export function counts(container, stats) {
         {},
         names.map((name) => {
           const counted = stats.providers[name];
+          // A repeated delivery is ackdrop's own doing, so it is not marked.
+          const isSender = SENDERS.includes(name);
           const others = [
+            isSender && 'sent by ackdrop',
             counted.replayed && `${counted.replayed} replayed`,
             counted.refused && `${counted.refused} rejected`,
             counted.read && count(counted.read, 'read'),
@@ -243,8 +247,8 @@ export function counts(container, stats) {
             {},
             h('th', { scope: 'row' }, providerName(name), others.length > 0 && h('small', {}, others.join(', '))),
             number(counted.received),
-            number(counted.accepted, counted.duplicates),
-            number(counted.duplicates, true),
+            number(counted.accepted, counted.duplicates && !isSender),
+            number(counted.duplicates, !isSender),
           );
         }),
       ),

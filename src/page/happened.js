@@ -5,7 +5,8 @@ import { h, paint } from './dom.js';
 import { compare } from './compare.js';
 import { counts, faults, holds } from './control.js';
 import { start } from './connect.js';
-import { between, count, everything, headersOf, isSmtp, repeated } from './words.js';
+import { countDeliveries, SENDERS } from './deliveries.js';
+import { between, count, everything, headersOf, isSmtp, list, repeated, times } from './words.js';
 import { row } from './calls.js';
 import { worstGroups } from './repeats.js';
 import { countUnmatched, unmatched } from './unmatched.js';
@@ -37,8 +38,8 @@ export function happened() {
       holds(held, state);
       unmatched(missed, stats);
       const { duplicates } = stats.total;
-      const hasMore = duplicates > groups.length;
-      paint(pairs, [groups, duplicates], () => [
+      const hasMore = ownCount(stats, 'duplicates') > groups.length;
+      paint(pairs, [groups, duplicates, hasMore], () => [
         groups.map((group, index) => compare(group, index === 0)),
         hasMore && h('a', { class: 'more', href: '#calls/duplicates' }, `All ${count(duplicates, 'duplicate')}`),
       ]);
@@ -62,6 +63,19 @@ export function happened() {
   };
 }
 
+/** Returns a total without the deliveries, which ackdrop itself sends. */
+const ownCount = ({ total, providers }, name) => total[name] - countDeliveries(providers, name);
+
+/** Says what came of the deliveries; empty if there are none. */
+function deliveries(providers) {
+  const number = (...names) => names.reduce((sum, name) => sum + countDeliveries(providers, name), 0);
+  if (!number('received')) return '';
+  const results = { accepted: number('accepted'), rejected: number('refused'), failed: number('failed', 'unknown'), waiting: number('in_flight') };
+  const parts = Object.entries(results).flatMap(([result, some]) => (some ? `${some.toLocaleString('en')} ${result}` : []));
+  const repeats = number('duplicates') ? ` It repeated an event ${times(number('duplicates'))}.` : '';
+  return `ackdrop sent ${count(number('received'), 'delivery', 'deliveries')}: ${list(parts)}.${repeats}`;
+}
+
 function sentence(stats, groups) {
   const { total, providers, faults: rules } = stats;
   if (!total.received && countUnmatched(stats)) {
@@ -83,7 +97,8 @@ function sentence(stats, groups) {
       ),
     ];
   }
-  const others = total.duplicates - groups.slice(0, 1).reduce((sum, group) => sum + group.number - 1, 0);
+  const [duplicates, delivered] = [ownCount(stats, 'duplicates'), deliveries(providers)];
+  const others = duplicates - groups.slice(0, 1).reduce((sum, group) => sum + group.number - 1, 0);
   if (groups.length) {
     const [group] = groups;
     const [again, rest] = repeated(group.calls[0], group.number);
@@ -97,26 +112,36 @@ function sentence(stats, groups) {
         ' ',
         h('span', {}, group.number === 2 ? 'The second repeats the first.' : 'All the others repeat the first.'),
       ),
-      h('p', { class: 'why' }, why(group), also),
+      h('p', { class: 'why' }, why(group), also, delivered && ` ${delivered}`),
     ];
   }
-  if (total.duplicates) {
+  if (duplicates) {
     return [
-      h('h1', {}, h('em', {}, count(total.duplicates, 'thing')), ' happened again.'),
+      h('h1', {}, h('em', {}, count(duplicates, 'thing')), ' happened again.'),
       h('p', { class: 'why' }, 'The calls themselves are no longer in the journal.'),
     ];
   }
-  const done = everything(providers);
+  const done = everything(Object.fromEntries(Object.entries(providers).filter(([name]) => !SENDERS.includes(name))));
+  const lost = ownCount(stats, 'withheld') + ownCount(stats, 'lost');
   const notes = [
     done && `${done}; none repeats another.`,
     total.replayed > 0 && `${count(total.replayed, 'retry', 'retries')} came with a known key and got the saved response.`,
-    total.withheld + total.lost > 0 && `${count(total.withheld + total.lost, 'response')} never reached the client.`,
+    lost > 0 && `${count(lost, 'response')} never reached the client.`,
+    delivered,
     !done && rules.armed > 0 && 'A fault waits for the next call.',
   ];
   return [
-    h('h1', {}, done ? 'Everything happened once.' : 'Nothing was done yet.'),
+    h('h1', {}, calmHeadline(providers, done)),
     h('p', { class: 'why' }, notes.filter(Boolean).join(' ')),
   ];
+}
+
+/** Returns the headline for an application that has repeated nothing. */
+function calmHeadline(providers, done) {
+  const number = (name) => countDeliveries(providers, name);
+  if (!number('accepted') && number('received') > number('in_flight')) return 'No delivery was accepted.';
+  if (number('duplicates')) return 'Your application did nothing twice.';
+  return done || number('accepted') ? 'Everything happened once.' : 'Nothing was done yet.';
 }
 
 /** Says why a thing happened again. */

@@ -16,7 +16,7 @@ const STYLE: &str = "text/css; charset=utf-8";
 const HTML: &str = "text/html; charset=utf-8";
 
 /// The files by name, with their media types.
-const FILES: [(&str, &str, &str); 21] = [
+const FILES: [(&str, &str, &str); 22] = [
     ("mail-frame.html", HTML, include_str!("mail-frame.html")),
     ("style.css", STYLE, include_str!("style.css")),
     ("views.css", STYLE, include_str!("views.css")),
@@ -25,6 +25,7 @@ const FILES: [(&str, &str, &str); 21] = [
     ("compare.js", SCRIPT, include_str!("compare.js")),
     ("connect.js", SCRIPT, include_str!("connect.js")),
     ("control.js", SCRIPT, include_str!("control.js")),
+    ("deliveries.js", SCRIPT, include_str!("deliveries.js")),
     ("dom.js", SCRIPT, include_str!("dom.js")),
     ("drills.js", SCRIPT, include_str!("drills.js")),
     ("excerpt.js", SCRIPT, include_str!("excerpt.js")),

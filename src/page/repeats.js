@@ -1,13 +1,14 @@
 // Finds duplicates in the journal, and the calls that they repeat.
 
 import { get } from './api.js';
+import { SENDERS } from './deliveries.js';
 import { canMoveMoney, movesMoney } from './names.js';
 
 /**
  * @typedef {{ id: number, scope: string, duplicate: string, correlation: Record<string, string> }} Identity
  * @typedef {import('./names.js').Call & Identity} Call
  * @typedef {{ number: number, calls: Call[] }} Group How often one thing happened, with its first two calls and its last.
- * @typedef {{ operations: Record<string, { duplicates: number }> }} ProviderCounts
+ * @typedef {{ duplicates: number, operations: Record<string, { duplicates: number }> }} ProviderCounts
  */
 
 /** How many groups the overview shows. */
@@ -51,7 +52,7 @@ export async function duplicateThatSent({ id, scope }) {
 }
 
 /**
- * Returns the groups that matter most: those that moved money, however old they are, and then the newest.
+ * Returns the groups that matter most: those that moved money, however old they are, and then the newest. Deliveries are left out.
  * @param {Record<string, ProviderCounts>} providers The counts of `/_stats`.
  * @returns {Promise<Group[]>}
  */
@@ -61,7 +62,9 @@ export async function worstGroups(providers) {
       .filter((operation) => operations[operation].duplicates > 0 && canMoveMoney(provider, operation))
       .map((operation) => ({ provider, operation })),
   );
-  const pages = await Promise.all([{}, ...withMoney].map((only) => newest({ ...only, repeats: true, body_bytes: 0 })));
+  const repeating = Object.keys(providers).filter((provider) => providers[provider].duplicates > 0 && !SENDERS.includes(provider));
+  const filters = [...repeating.map((provider) => ({ provider })), ...withMoney];
+  const pages = await Promise.all(filters.map((only) => newest({ ...only, repeats: true, body_bytes: 0 })));
   const duplicates = pages.flatMap(({ events }) => events);
   duplicates.sort((one, other) => Number(movesMoney(other)) - Number(movesMoney(one)) || other.id - one.id);
   const queries = new Map(duplicates.map(equalTo).map((query) => [JSON.stringify(query), query]));

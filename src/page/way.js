@@ -1,6 +1,7 @@
 // The way of a call as a picture: arrived, done, answered. A full point in the middle is a thing that was done, and a lost answer is a
 // line that breaks off.
 
+import { deliverySteps } from './deliveries.js';
 import { svg } from './dom.js';
 
 const DONE = {
@@ -15,30 +16,31 @@ const DONE = {
 
 /** Returns the three steps in words. A step that was not reached is undefined. */
 export function steps(call) {
+  if (call.delivery) return deliverySteps(call);
   const done = DONE[call.outcome];
   let end;
   if (call.fate === 'answered') end = 'responded';
   else if (call.fate === 'withheld') end = call.fault?.mode === 'error-after-commit' ? 'error response' : 'response lost';
   else if (call.fate === 'lost') end = 'disconnected';
-  return { done, end };
+  return { start: 'arrived', done, end };
 }
 
 /** Draws the way of a call. The narrow picture is for lists, and names only the step that says most. */
 export function way(call, isNarrow = false) {
-  const { done, end } = steps(call);
+  const { start, done, end } = steps(call);
   const reached = !['failed', 'incomplete', 'unknown', undefined].includes(call.outcome);
   const [width, half] = isNarrow ? [90, 45] : [250, 125];
   const [stop, breaks] = [width - 10, width - (isNarrow ? 12 : 40)];
   const middle = { class: call.outcome === 'accepted' ? undefined : 'open', cx: half, cy: 12, r: 4 };
   const heard = call.fate === 'answered';
-  const label = ['arrived', done ?? 'not done yet', end ?? 'no response yet'].join(', ');
+  const label = [start, done ?? 'not done yet', end ?? 'no response yet'].join(', ');
   const cross = (x) => svg('path', { class: 'x', d: `M${x - 5} 7l10 10M${x + 5} 7l-10 10` });
   const line = (from, to, isWhole) => svg('path', { class: isWhole ? 'whole' : 'broken', d: `M${from} 12H${to}` });
   const caption = (x, anchor, text) => svg('text', { x, y: 31, 'text-anchor': anchor }, text);
   const captions = isNarrow
     ? caption(half, 'middle', reached && !heard ? (end ?? 'waits') : (done ?? 'waits'))
     : [
-        caption(0, 'start', 'arrived'),
+        caption(0, 'start', start),
         caption(half, 'middle', done ?? 'not yet'),
         heard || !end ? caption(stop + 4, 'end', end ?? 'waits') : caption(breaks, 'middle', end),
       ];

@@ -1,5 +1,6 @@
 // What a call was, in the words of a person who is no programmer.
 
+import { describeDelivery } from './deliveries.js';
 import { excerpt } from './excerpt.js';
 import { capital, effectName, isEmail, isRead, mainEffect, providerName } from './names.js';
 import { isolated, isolatedNames, percentDecoded, shortened } from './text.js';
@@ -78,7 +79,7 @@ export const isSmtp = (call) => call.operation === 'messages.send' && !HTTP_LINE
 
 /** Returns why the provider refused a call, if it did. */
 export function refusal(call) {
-  if (call.outcome !== 'refused' || !call.answer) return '';
+  if (call.outcome !== 'refused' || !call.answer || call.delivery) return '';
   const body = call.answer.body ?? '';
   let reason = isSmtp(call) ? body : '';
   try {
@@ -131,6 +132,7 @@ function unmodelled(call) {
 
 /** Returns what a call was, and the details that tell it from others. */
 export function describe(call) {
+  if (call.delivery) return describeDelivery(call);
   const kind = mainEffect(call);
   const service = serviceName(call);
   const line = shortened(call.line, 200);

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import net from 'node:net';
 import { check, finish, see, shell, site, workflow } from './suite.mjs';
 import './calls.mjs';
+import './deliveries.mjs';
 import './inbox.mjs';
 import './overview.mjs';
 import './texts.mjs';
@@ -491,18 +492,17 @@ check('100,000 calls scroll smoothly', {}, async ({ page, smtp, url }) => {
   const list = page.locator('.list');
   await list.waitFor();
   await page.getByText('100,000').first().waitFor();
-  // The longest time between two frames, while the whole list passes by.
-  const longest = await list.evaluate(async (element) => {
-    let [before, longest] = [performance.now(), 0];
+  // The most rows that exist at once, while the whole list passes by.
+  const most = await list.evaluate(async (element) => {
+    let most = 0;
     for (let step = 0; step <= 60; step++) {
       element.scrollTop = (element.scrollHeight * step) / 60;
-      const now = await new Promise(requestAnimationFrame);
-      longest = Math.max(longest, now - before);
-      before = now;
+      await new Promise(requestAnimationFrame);
+      most = Math.max(most, element.querySelectorAll('li').length);
     }
-    return longest;
+    return most;
   });
-  assert.ok(longest < 1000, `a frame took ${Math.round(longest)} ms`);
+  assert.ok(most < 60, `a frame had ${most} rows`);
   const last = list.getByRole('listitem').last();
   await last.getByText('first@example.com').waitFor();
   assert.equal(await last.getAttribute('aria-posinset'), '100000');

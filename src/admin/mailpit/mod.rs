@@ -7,10 +7,11 @@ mod message;
 mod search;
 
 use std::collections::{BTreeMap, HashSet};
+use std::sync::LazyLock;
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{any, get, put};
+use axum::routing::{MethodRouter, any, get, put};
 use axum::{Extension, Router};
 use bytes::Bytes;
 use http::StatusCode;
@@ -45,33 +46,47 @@ const PARAMETERS: &[Parameter] = &[
     ),
 ];
 
-/// Returns whether a path belongs to Mailpit's API.
+/// Returns whether Mailpit's API has a path. Many other services begin theirs with `/api/v1/` too.
 pub(crate) fn is_mailpit_path(path: &str) -> bool {
-    // cypress-mailpit asks for `//view/…`.
-    let begins = ["/api/v1/", "/view/", "//view/"];
-    matches!(path, "/livez" | "/readyz") || begins.iter().any(|begin| path.starts_with(begin))
+    static PATHS: LazyLock<matchit::Router<()>> = LazyLock::new(|| {
+        let mut paths = matchit::Router::new();
+        for (path, _) in routes() {
+            paths.insert(path, ()).expect("the router takes the same paths");
+        }
+        paths
+    });
+    PATHS.at(path).is_ok()
 }
 
 pub(super) fn router() -> Router<AdminContext> {
-    Router::new()
-        .route("/livez", get(about::health))
-        .route("/readyz", get(about::ready))
-        .route("/api/v1/info", get(info))
-        .route("/api/v1/webui", get(settings))
-        .route("/api/v1/messages", get(list).put(set_read).delete(delete))
-        .route("/api/v1/search", get(search).delete(delete_found))
-        .route("/api/v1/message/{id}", get(show))
-        .route("/api/v1/message/{id}/headers", get(headers))
-        .route("/api/v1/message/{id}/raw", get(raw))
-        .route("/api/v1/message/{id}/part/{number}", get(part))
-        .route("/api/v1/message/{id}/part/{number}/thumb", get(thumbnail))
-        .route("/api/v1/message/{id}/{action}", any(missing))
-        .route("/api/v1/tags", get(tags).put(set_tags))
-        .route("/api/v1/tags/{tag}", put(rename_tag).delete(delete_tag))
-        .route("/api/v1/chaos", any(chaos))
-        .route("/view/{file}", get(view))
-        .route("//view/{file}", get(view))
+    let add = |router: Router<_>, (path, methods)| router.route(path, methods);
+    routes()
+        .into_iter()
+        .fold(Router::new(), add)
         .layer(Extension(PARAMETERS))
+}
+
+fn routes() -> Vec<(&'static str, MethodRouter<AdminContext>)> {
+    vec![
+        ("/livez", get(about::health)),
+        ("/readyz", get(about::ready)),
+        ("/api/v1/info", get(info)),
+        ("/api/v1/webui", get(settings)),
+        ("/api/v1/messages", get(list).put(set_read).delete(delete)),
+        ("/api/v1/search", get(search).delete(delete_found)),
+        ("/api/v1/message/{id}", get(show)),
+        ("/api/v1/message/{id}/headers", get(headers)),
+        ("/api/v1/message/{id}/raw", get(raw)),
+        ("/api/v1/message/{id}/part/{number}", get(part)),
+        ("/api/v1/message/{id}/part/{number}/thumb", get(thumbnail)),
+        ("/api/v1/message/{id}/{action}", any(missing)),
+        ("/api/v1/tags", get(tags).put(set_tags)),
+        ("/api/v1/tags/{tag}", put(rename_tag).delete(delete_tag)),
+        ("/api/v1/chaos", any(chaos)),
+        ("/view/{file}", get(view)),
+        // cypress-mailpit asks for this one.
+        ("//view/{file}", get(view)),
+    ]
 }
 
 type Answer = Result<Response, MailpitError>;

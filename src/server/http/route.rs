@@ -211,6 +211,9 @@ mod tests {
             ("/api/v1/send", "mailpit"),
             ("/view/latest.html", "suite"),
             ("/api/v2/messages", "nobody"),
+            ("/api/v1/charges", "nobody"),
+            ("/api/v1/messages/17", "nobody"),
+            ("/view/orders/17", "nobody"),
         ] {
             assert_eq!(went(path, &[]), (owner, None, path.to_owned()));
         }
