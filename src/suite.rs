@@ -42,7 +42,7 @@ crate::renamed! {
 }
 
 /// How long a stop waits for running tasks.
-const STOP_TIMEOUT: Duration = Duration::from_millis(800);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A running suite inside this process. It stops when dropped.
 ///

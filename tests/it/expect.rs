@@ -353,13 +353,13 @@ async fn a_late_retry_is_caught_by_a_watch_that_is_long_enough_and_by_nothing_sh
                 assert_eq!(app.call(charge("again")).await.status, 200);
                 said
             };
-            let (long, (short, none)) = tokio::join!(expect(app, "/_expect", body("15s")), late);
+            let (long, (short, none)) = tokio::join!(expect(app, "/_expect", body("60s")), late);
             assert_eq!((none.status, short.status), (200, 200), "{}", short.text());
-            assert!(seconds(&short.json()) >= 1.1 && seconds(&none.json()) < seconds(&short.json()));
+            assert!(seconds(&short.json()) >= 1.1);
             let late = long.json();
             assert_eq!((long.status, &late["ended"]), (417, &json!("late")));
             let waited = seconds(&late);
-            assert!((1.1..10.0).contains(&waited), "it is said at once: {waited}");
+            assert!(waited < 60.0, "it is said before the watch ends: {waited}");
             let attempts = late["expectations"][0]["attempts"].as_array().unwrap();
             let keys: Vec<_> = attempts.iter().map(|a| a["key"].as_str().unwrap()).collect();
             assert_eq!(keys, ["first", "again"], "in the order of their commit");

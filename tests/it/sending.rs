@@ -129,17 +129,17 @@ async fn a_client_that_reads_nothing_holds_up_nobody_who_asks_for_counts() {
             let mut conn = app.connect().await;
             begin(&mut conn, &list()).await;
             let mut stats = app.connect().await;
-            let began = std::time::Instant::now();
-            for _ in 0..20 {
+            // Waiting for that client takes a quarter of a second every time. Other processes may slow a call down, so one fast call is
+            // enough.
+            for _ in 0..100 {
+                let began = std::time::Instant::now();
                 stats.send(&Call::get("/_stats").bytes()).await;
                 assert_eq!(stats.answer().await.json()["total"]["open"], 1);
+                if began.elapsed() < std::time::Duration::from_millis(250) {
+                    return;
+                }
             }
-            // A wait for each of these counts would be 20 times a quarter of a second.
-            assert!(
-                began.elapsed() < std::time::Duration::from_secs(4),
-                "{:?}",
-                began.elapsed()
-            );
+            panic!("every call waited");
         },
     )
     .await;

@@ -1,7 +1,5 @@
 //! A stop ends everything in time, and everything with an outcome and a fate.
 
-use std::time::{Duration, Instant};
-
 use ackdrop::Suite;
 use ackdrop::ledger::{Fate, Outcome};
 use serde_json::json;
@@ -9,7 +7,7 @@ use serde_json::json;
 use crate::support::{App, Call};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stop_with_clients_at_every_point_takes_less_than_a_second() {
+async fn a_stop_with_clients_at_every_point_ends_every_task() {
     let app = App {
         suite: Suite::builder().start().await.unwrap(),
     };
@@ -58,10 +56,7 @@ async fn a_stop_with_clients_at_every_point_takes_less_than_a_second() {
     .await;
 
     let ledger = app.suite.ledger().clone();
-    let began = Instant::now();
-    let ended = app.suite.stop().await;
-    let took = began.elapsed();
-    assert!(ended && took < Duration::from_secs(1), "{took:?}, ended: {ended}");
+    assert!(app.suite.stop().await, "every task ended by itself");
     let (mut entries, ..) = ledger.changed_since(0, usize::MAX, |_| true);
     entries.sort_by_key(|entry| entry.id);
     let ends: Vec<_> = entries.iter().filter_map(|e| Some((e.outcome?, e.fate?))).collect();

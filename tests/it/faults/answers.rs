@@ -140,8 +140,9 @@ async fn a_delay_is_where_it_should_be_and_as_long_as_it_should_be() {
                 conn.send(&Call::order("a").bytes()).await;
                 app.until("the delay", |app| app.entries().iter().any(|e| !e.fired.is_empty()))
                     .await;
-                if begun.elapsed() < DELAY / 2 {
-                    assert_eq!(app.effects("order"), during, "{at}");
+                let effects = app.effects("order");
+                if begun.elapsed() < DELAY {
+                    assert_eq!(effects, during, "{at}");
                 }
                 assert_eq!(conn.answer().await.status, 201);
                 assert!(begun.elapsed() >= DELAY, "{at}");

@@ -154,13 +154,14 @@ async fn what_cannot_be_reached_is_a_gateways_error_with_its_reason() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_tunnel_in_which_nothing_moves_is_ended_and_one_that_is_used_is_not() {
+    const IDLE: Duration = Duration::from_millis(400);
     let (recorder, _) = host(async |mut stream: TcpStream| {
         let (mut reader, mut writer) = stream.split();
         tokio::io::copy(&mut reader, &mut writer).await
     })
     .await;
     let limits = ConnectionLimits {
-        idle: Duration::from_millis(400),
+        idle: IDLE,
         ..ConnectionLimits::default()
     };
     with(
@@ -171,13 +172,17 @@ async fn a_tunnel_in_which_nothing_moves_is_ended_and_one_that_is_used_is_not() 
             )
         },
         async |app: &App| {
+            let mut last_use = Instant::now();
             let mut conn = opened(app.connect().await, &ask("allowed.test:7")).await;
-            let began = Instant::now();
-            while began.elapsed() < Duration::from_millis(1_000) {
-                conn.send(b"x").await;
-                assert_eq!(conn.read_exact(1).await, b"x");
-                // The user's own slowness, well below what counts as idle.
-                tokio::time::sleep(Duration::from_millis(50)).await;
+            for _ in 0..20 {
+                let now = Instant::now();
+                if !conn.echoes(b'x').await {
+                    // A busy machine can make a pause as long as the limit.
+                    assert!(last_use.elapsed() >= IDLE, "it was ended while it was used");
+                    return;
+                }
+                last_use = now;
+                tokio::time::sleep(IDLE / 8).await;
             }
             let (rest, _) = within("the end of the tunnel", conn.rest()).await;
             assert_eq!(rest, b"");

@@ -113,6 +113,11 @@ impl Conn {
         self.stream.flush().await
     }
 
+    /// Sends a byte, and returns whether it came back before the connection ended.
+    pub(crate) async fn echoes(&mut self, byte: u8) -> bool {
+        self.send_lossy(&[byte]).await.is_ok() && within("the echo", self.stream.read_u8()).await.ok() == Some(byte)
+    }
+
     /// Reads exactly `n` bytes.
     pub(crate) async fn read_exact(&mut self, n: usize) -> Vec<u8> {
         let mut bytes = vec![0; n];
