@@ -52,7 +52,8 @@ export async function duplicateThatSent({ id, scope }) {
 }
 
 /**
- * Returns the groups that matter most: those that moved money, however old they are, and then the newest. Deliveries are left out.
+ * Returns the groups that matter most: those that moved money, however old they are, and then the newest.
+ * Deliveries are left out.
  * @param {Record<string, ProviderCounts>} providers The counts of `/_stats`.
  * @returns {Promise<Group[]>}
  */
@@ -62,7 +63,7 @@ export async function worstGroups(providers) {
       .filter((operation) => operations[operation].duplicates > 0 && canMoveMoney(provider, operation))
       .map((operation) => ({ provider, operation })),
   );
-  const repeating = Object.keys(providers).filter((provider) => providers[provider].duplicates > 0 && !SENDERS.includes(provider));
+  const repeating = Object.keys(providers).filter((name) => providers[name].duplicates > 0 && !SENDERS.includes(name));
   const filters = [...repeating.map((provider) => ({ provider })), ...withMoney];
   const pages = await Promise.all(filters.map((only) => newest({ ...only, repeats: true, body_bytes: 0 })));
   const duplicates = pages.flatMap(({ events }) => events);

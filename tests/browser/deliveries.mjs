@@ -8,7 +8,8 @@ import { check, open, see, workflow } from './suite.mjs';
 const KEY = { authorization: 'Bearer sk_test_123' };
 
 /** Sends Stripe's `invoice.paid` to a URL. */
-const listen = (post, url) => post('/v1/webhook_endpoints', new URLSearchParams({ url, 'enabled_events[]': 'invoice.paid' }), KEY);
+const listen = (post, url) =>
+  post('/v1/webhook_endpoints', new URLSearchParams({ url, 'enabled_events[]': 'invoice.paid' }), KEY);
 
 const row = (page, text) => page.locator('.list a', { hasText: 'Stripe webhook invoice.paid' }).filter({ hasText: text });
 

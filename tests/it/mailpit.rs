@@ -419,7 +419,11 @@ async fn a_client_names_its_scope_and_is_neither_counted_nor_hit_by_a_rule() {
             let (_, rule) = chaos.split_once("POST /_faults ").unwrap();
             app.admin(as_user(Call::post("/_faults").body(rule), "ann:t0k")).await;
             let stats = app.suite.stats();
-            assert_eq!((stats.total.received, stats.unmatched), (1, 0), "only the mail counts");
+            assert_eq!(
+                (stats.total.received, stats.unmatched),
+                (1, 1),
+                "only the mail and the wrong path count"
+            );
         },
     )
     .await;

@@ -100,9 +100,9 @@ fn an_email_that_is_not_used_is_a_warning() {
 fn triggers_are_refused_when_their_deliveries_fill_the_memory() {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/", silent.local_addr().unwrap());
-    let served = Served::start(&["--memory", "16MiB", "--log", "off", "--stripe-webhook", &url], &[]);
+    let served = Served::start(&["--memory", "64MiB", "--log", "off", "--stripe-webhook", &url], &[]);
     let trigger = || served.ask(&["stripe", "trigger", "invoice.paid", "--copies", "100", "--wait", "0s"]);
-    let refusal = (0..100).map(|_| trigger()).find(|(code, ..)| *code != 0);
+    let refusal = (0..300).map(|_| trigger()).find(|(code, ..)| *code != 0);
     let (code, _, err) = refusal.expect("a trigger is refused");
     assert!(code == 1 && err.contains("--memory"), "{err}");
     let stats: Value = serde_json::from_str(&served.ask(&["stats", "--json"]).1).unwrap();
