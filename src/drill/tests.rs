@@ -3,6 +3,7 @@
 mod accept;
 mod decision;
 mod extended;
+mod many_calls;
 pub(crate) mod recording;
 pub(crate) mod replay;
 mod table;

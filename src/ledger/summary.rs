@@ -12,7 +12,7 @@ use super::{Effect, Hash};
 pub(crate) type Fields = BTreeMap<String, String>;
 
 /// The `summary` of an attempt in `GET /_events`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Summary {
     /// What people call the provider: `Stripe`, or the name of a host.
     pub(crate) service: String,
@@ -57,7 +57,7 @@ pub(crate) struct Summary {
 }
 
 /// A turn of the scripted model in which it was offered tools.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ModelTurn {
     /// The names of the offered tools.
     pub(crate) tools: Vec<String>,
@@ -85,7 +85,7 @@ pub(crate) enum Transport {
 }
 
 /// One thing that a request created, changed or left unchanged. An email is one for each recipient.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Change {
     pub(crate) action: Action,
     pub(crate) category: Category,

@@ -10,7 +10,7 @@ use crate::ledger::summary::{Summary, Transport};
 use crate::ledger::{Fate, Outcome};
 
 /// A request of the workflow. The server's journal may forget it.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
 pub(crate) struct Request {
     /// The server's id. A later request has a higher one.

@@ -6,10 +6,11 @@ use std::time::{Duration, Instant};
 
 use super::request::Request;
 use super::trigger_end::{EndKind, TriggerEnd};
-use crate::ledger::Outcome;
+use crate::ledger::summary::Transport;
+use crate::ledger::{Fate, Outcome};
 
 /// One event, with all that the workflow did about it.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(test, derive(serde::Serialize, serde::Deserialize), serde(default))]
 pub(crate) struct Run {
     /// The number that stood in place of `{run}`.
@@ -63,7 +64,7 @@ pub(crate) struct Run {
     pub(crate) is_ambiguous: bool,
     /// The requests that carry the number of another run, too.
     pub(crate) shared_requests: Vec<u64>,
-    /// The ids of the rules that the drill has installed.
+    /// The ids of the drill's own rules that fired on its requests.
     pub(crate) own_rules: Vec<String>,
     pub(crate) failure: Option<RunFailure>,
     /// How long the first try took.
@@ -75,7 +76,7 @@ pub(crate) struct Run {
 }
 
 /// One start of the workflow.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(test, derive(serde::Serialize, serde::Deserialize), serde(default))]
 pub(crate) struct Try {
     pub(crate) reason: TryReason,
@@ -181,6 +182,14 @@ impl Run {
         };
         let replays = self.requests.iter().filter(is_replay).map(|request| request.id);
         self.failed.iter().copied().chain(replays)
+    }
+
+    /// Returns whether the client gave up on a call that the scenario did not delay, as it does when the machine is too busy.
+    pub(crate) fn has_unplanned_timeout(&self) -> bool {
+        self.requests.iter().any(|request| {
+            let is_planned = self.fired && self.touched.contains(&request.id);
+            request.fate == Some(Fate::Lost) && request.summary.transport != Transport::Sql && !is_planned
+        })
     }
 
     pub(crate) fn may_cause_later_work(&self) -> bool {

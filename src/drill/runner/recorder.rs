@@ -297,7 +297,8 @@ impl Record {
         run.is_ambiguous = self.runs[index].is_ambiguous;
         let shared = self.runs[index].requests.intersection(&self.shared_requests);
         run.shared_requests = shared.copied().collect();
-        run.own_rules.clone_from(&self.rules);
+        let fired: BTreeSet<_> = run.requests.iter().flat_map(|request| &request.rules).collect();
+        run.own_rules = self.rules.iter().filter(|rule| fired.contains(rule)).cloned().collect();
         run.unowned_reads = self.unowned_reads(run);
         run.later = self.later_work_for(run);
     }

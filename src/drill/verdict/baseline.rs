@@ -1,10 +1,11 @@
 //! What the workflow does when nothing fails, as two runs show it.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::signature::{Signature, TargetPattern, masked, pair, without_run};
+use super::pattern_index::{PatternIndex, pair};
+use super::signature::{Signature, TargetPattern, masked, without_run};
 use super::state;
 use super::state::{Effect, KEY_FIELD, request_signature};
 use crate::drill::assumption::Assumption;
@@ -28,6 +29,9 @@ pub(crate) struct Baseline {
     pub(crate) has_samples: bool,
     /// For each request of the run, reads included, what stays the same from run to run.
     patterns: Vec<Signature>,
+    request_index: PatternIndex,
+    /// The index of the patterns in `expected`.
+    effect_index: PatternIndex,
     /// The effects that only one of the two runs had, each with whether that was the first.
     pub(crate) unsteady: Vec<(Effect, bool)>,
     /// The work of earlier runs that these two runs lack. It may be another client's.
@@ -178,6 +182,8 @@ impl Baseline {
             .unsteady
             .extend(added.map(|(_, effect)| (effect.clone(), false)));
         baseline.group_calls();
+        baseline.request_index = PatternIndex::new(&baseline.patterns);
+        baseline.effect_index = PatternIndex::new(baseline.expected.iter().map(|expected| &expected.pattern));
         Self { run: first, ..baseline }
     }
 
@@ -224,27 +230,26 @@ impl Baseline {
         let path = |call: &BaselineCall| {
             (call.request.summary.transport == Transport::Http).then(|| masked(&call.endpoint.wildcard()))
         };
-        let kinds: Vec<_> = (self.calls.iter().enumerate())
-            .map(|(at, call)| {
-                (
-                    &call.request.provider,
-                    &call.request.operation,
-                    call.has_stable_key,
-                    names(at),
-                    path(call),
-                )
-            })
-            .collect();
-        let groups: Vec<usize> = (0..kinds.len())
-            .map(|call| {
-                let alike = || (0..kinds.len()).filter(|other| kinds[*other] == kinds[call]);
-                let is_varied = alike().map(|other| &shapes[other]).collect::<BTreeSet<_>>().len() > FEW_CALLS;
+        let mut kinds: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        for (at, call) in self.calls.iter().enumerate() {
+            let operation = (&call.request.provider, &call.request.operation);
+            let kind = (operation, call.has_stable_key, names(at), path(call));
+            kinds.entry(kind).or_default().push(at);
+        }
+        let mut groups = vec![0; self.calls.len()];
+        for alike in kinds.values() {
+            let mut first_by_shape = BTreeMap::new();
+            for &call in alike {
+                first_by_shape.entry(&shapes[call]).or_insert(call);
+            }
+            for &call in alike {
                 let is_sql = self.calls[call].request.summary.transport == Transport::Sql;
-                alike()
-                    .find(|other| (is_varied && !is_sql) || shapes[*other] == shapes[call])
-                    .unwrap_or(call)
-            })
-            .collect();
+                groups[call] = match first_by_shape.len() > FEW_CALLS && !is_sql {
+                    true => alike[0],
+                    false => first_by_shape[&shapes[call]],
+                };
+            }
+        }
         for (call, group) in self.calls.iter_mut().zip(groups) {
             call.group = group;
         }
@@ -281,19 +286,25 @@ impl Baseline {
     /// Returns the positions of the baseline's requests that a request of a run resembles most.
     pub(crate) fn nearest(&self, request: &Request, run: &str) -> Vec<usize> {
         let signature = request_signature(request, run);
-        let alike = self
-            .run
-            .requests
-            .iter()
-            .enumerate()
-            .filter(|(_, own)| own.is_like(request));
-        let scores: Vec<_> = alike.map(|(at, _)| (at, self.patterns[at].score(&signature))).collect();
+        let is_like = |at: &usize| self.run.requests[*at].is_like(request);
+        let mut alike = self.request_index.perfect_fits(&signature);
+        alike.retain(is_like);
+        if alike.is_empty() {
+            alike.extend((0..self.run.requests.len()).filter(is_like));
+        }
+        let scores = alike.into_iter().map(|at| (at, self.patterns[at].score(&signature)));
+        let scores: Vec<_> = scores.collect();
         let best = scores.iter().map(|(_, score)| *score).max();
         scores
             .iter()
             .filter(|(_, score)| Some(*score) == best)
             .map(|(at, _)| *at)
             .collect()
+    }
+
+    /// Returns the positions of the expected effects whose pattern an effect fits perfectly.
+    pub(super) fn perfect_fits(&self, effect: &Effect) -> Vec<usize> {
+        self.effect_index.perfect_fits(&effect.signature)
     }
 
     /// Returns what stays the same in a call from run to run.

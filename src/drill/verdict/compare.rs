@@ -28,14 +28,15 @@ pub(crate) fn compare(baseline: &Baseline, run: &Run, effects: Vec<Effect>, fail
         found: vec![Vec::new(); baseline.expected.len()],
         ..Comparison::default()
     };
+    let is_failed = |at: usize| Some(baseline.expected[at].call) == failed_call;
+    let of_failed_call: Vec<_> = (0..baseline.expected.len()).filter(|at| is_failed(*at)).collect();
     let mut ranked: Vec<_> = effects
         .into_iter()
-        .map(|effect| (candidates(baseline, &effect, &run.id), effect))
+        .map(|effect| (candidates(baseline, &effect, &run.id, &of_failed_call), effect))
         .collect();
     // Clear matches take their places first.
     ranked.sort_by_key(|(candidates, _)| !candidates.iter().any(|(_, score)| score.fits()));
     for (candidates, effect) in ranked {
-        let is_failed = |at: usize| Some(baseline.expected[at].call) == failed_call;
         let load = |at: usize| amount(comparison.found[at].iter()) / baseline.expected[at].effect.change.count.max(1);
         let best = candidates.iter().max_by_key(|(at, score)| {
             let order = if load(*at) == 0 {
@@ -48,16 +49,17 @@ pub(crate) fn compare(baseline: &Baseline, run: &Run, effects: Vec<Effect>, fail
         // A payment that a second provider makes for the failed call may resemble another call to that provider more.
         let is_fallback = |(at, _): &&(usize, Score)| {
             let failed = &baseline.expected[*at].effect;
-            let has_own_place = candidates
-                .iter()
-                .any(|(other, score)| score.is_perfect() && load(*other) == 0);
-            let is_repeat = comparison.found.iter().flatten().any(|known| known.equals(&effect));
-            let is_same_sum = effect.change.category == Category::Money && failed.change.title == effect.change.title;
+            let has_own_place = || {
+                let mut perfect = candidates.iter().filter(|(_, score)| score.is_perfect());
+                perfect.any(|(other, _)| load(*other) == 0)
+            };
+            let is_repeat = || comparison.found.iter().flatten().any(|known| known.equals(&effect));
             is_failed(*at)
-                && is_same_sum
+                && effect.change.category == Category::Money
+                && failed.change.title == effect.change.title
                 && failed.request.provider != effect.request.provider
-                && !has_own_place
-                && !is_repeat
+                && !has_own_place()
+                && !is_repeat()
         };
         let best = candidates.iter().find(is_fallback).or(best);
         let was_addressed = candidates.iter().any(|(at, _)| is_failed(*at));
@@ -85,14 +87,23 @@ pub(crate) fn compare(baseline: &Baseline, run: &Run, effects: Vec<Effect>, fail
     comparison
 }
 
-/// Returns the expected effects of the same class and target, each with how well the effect fits it.
-fn candidates(baseline: &Baseline, effect: &Effect, run: &str) -> Vec<(usize, Score)> {
+/// Returns the expected effects of the same class and target, each with how well the effect fits it. If it fits some perfectly, no
+/// other can be the best, so only those of the failed call are added.
+fn candidates(baseline: &Baseline, effect: &Effect, run: &str, of_failed_call: &[usize]) -> Vec<(usize, Score)> {
+    let perfect = baseline.perfect_fits(effect);
     let with = |matches: &dyn Fn(&Expected) -> bool| -> Vec<_> {
-        let all = baseline.expected.iter().enumerate();
-        let wanted = all.filter(|(_, expected)| expected.effect.class == effect.class && matches(expected));
-        wanted
-            .map(|(at, expected)| (at, expected.pattern.score(&effect.signature)))
-            .collect()
+        let is_wanted = |at: &usize| {
+            let expected = &baseline.expected[*at];
+            expected.effect.class == effect.class && matches(expected)
+        };
+        let mut wanted: BTreeSet<_> = perfect.iter().copied().filter(is_wanted).collect();
+        if wanted.is_empty() {
+            wanted = (0..baseline.expected.len()).filter(is_wanted).collect();
+        } else {
+            wanted.extend(of_failed_call.iter().copied().filter(is_wanted));
+        }
+        let scored = |at: usize| (at, baseline.expected[at].pattern.score(&effect.signature));
+        wanted.into_iter().map(scored).collect()
     };
     match effect.change.category {
         // Each turn of an agent has more messages than the one before, whatever they say.

@@ -1,5 +1,7 @@
 //! One scenario, as it was run and judged.
 
+use std::sync::Arc;
+
 use super::baseline::Baseline;
 use super::doubt::Doubt;
 use super::{Duplicate, Judgement, Loss, Verdict, judge};
@@ -24,6 +26,17 @@ pub(crate) struct ScenarioResult {
     pub(crate) blockage: Option<Blockage>,
     /// The scenario whose run it continues, if it is about what a provider did later.
     pub(crate) continues: Option<ScenarioName>,
+    pub(crate) cache: Option<Arc<CachedJudgement>>,
+}
+
+/// A judgement with all that it follows from. A drill looks at each run many times, and few of them have changed by then.
+#[derive(Debug)]
+pub(crate) struct CachedJudgement {
+    /// The number of the baseline's run.
+    baseline: String,
+    name: ScenarioName,
+    run: Run,
+    judgement: Judgement,
 }
 
 /// A call that later events no longer make, as behind a lock that a killed process has left.
@@ -49,7 +62,9 @@ pub(crate) enum Untried {
 
 impl ScenarioResult {
     pub(crate) fn new(baseline: &Baseline, name: ScenarioName, run: Run) -> Self {
-        Self::judged(name, judge(baseline, name, &run), run)
+        let mut result = Self::judged(name, Judgement::default(), run);
+        result.judge_run(baseline);
+        result
     }
 
     pub(crate) fn judged(name: ScenarioName, judgement: Judgement, run: Run) -> Self {
@@ -63,6 +78,7 @@ impl ScenarioResult {
             disagreement: None,
             blockage: None,
             continues: None,
+            cache: None,
         }
     }
 
@@ -84,12 +100,27 @@ impl ScenarioResult {
         if self.name.scenario.has(Step::DaysPass) {
             return;
         }
-        self.judgement = judge(baseline, self.name, &self.run);
+        self.judge_run(baseline);
         if let Some(blockage) = &self.blockage {
             self.judgement.loss = Some(Loss::LaterEvents(blockage.call));
         } else if self.disagreement.is_some() && self.verdict() > Verdict::Inconclusive {
             self.judgement.doubt = self.disagreement.clone().map(Doubt::Varies);
         }
+    }
+
+    /// Sets the judgement to what the run shows by itself.
+    fn judge_run(&mut self, baseline: &Baseline) {
+        self.cache
+            .take_if(|cache| (&cache.baseline, cache.name, &cache.run) != (&baseline.run.id, self.name, &self.run));
+        let cache = self.cache.get_or_insert_with(|| {
+            Arc::new(CachedJudgement {
+                baseline: baseline.run.id.clone(),
+                name: self.name,
+                run: self.run.clone(),
+                judgement: judge(baseline, self.name, &self.run),
+            })
+        });
+        self.judgement = cache.judgement.clone();
     }
 
     pub(crate) fn verdict(&self) -> Verdict {

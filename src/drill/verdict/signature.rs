@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use twox_hash::XxHash3_128;
 use unicode_width::UnicodeWidthChar as _;
@@ -16,7 +17,7 @@ pub(crate) const RUN: &str = "{run}";
 
 /// The values of something, without the number of its run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Signature(Vec<(String, FieldValue)>);
+pub(crate) struct Signature(Arc<[(String, FieldValue)]>);
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct FieldValue {
@@ -26,6 +27,21 @@ struct FieldValue {
     words: BTreeSet<String>,
     /// The hashes of the name, of `masked` and of the exact text. A run of many like calls compares each with each.
     hashes: [u64; 3],
+}
+
+/// A field that a pattern compares.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct FieldTest {
+    /// The hash of its name.
+    name: u64,
+    /// Whether its numbers and ids count, too.
+    is_exact: bool,
+}
+
+impl FieldValue {
+    fn hash_for(&self, test: FieldTest) -> u64 {
+        self.hashes[if test.is_exact { 2 } else { 1 }]
+    }
 }
 
 /// How well something fits a pattern. A greater score is better.
@@ -81,7 +97,7 @@ impl Signature {
         };
         let mut fields: Vec<_> = fields.into_iter().map(value).collect();
         fields.sort_by_key(|(_, value)| value.hashes[0]);
-        Self(fields)
+        Self(fields.into())
     }
 
     fn get(&self, name: &str) -> Option<&FieldValue> {
@@ -106,7 +122,7 @@ impl Signature {
     pub(crate) fn score(&self, other: &Self) -> Score {
         let mut score = Score::default();
         let mut rest = &other.0[..];
-        for (_, own) in &self.0 {
+        for (_, own) in self.0.iter() {
             while let [(_, first), behind @ ..] = rest
                 && first.hashes[0] < own.hashes[0]
             {
@@ -132,12 +148,28 @@ impl Signature {
         score
     }
 
+    /// Iterates over what a perfect fit of this pattern must have: each field, with the hash of its value.
+    pub(super) fn tests(&self) -> impl Iterator<Item = (FieldTest, u64)> {
+        self.0.iter().map(|(_, value)| {
+            let (name, is_exact) = (value.hashes[0], value.exact.is_some());
+            let test = FieldTest { name, is_exact };
+            (test, value.hash_for(test))
+        })
+    }
+
+    /// Returns the hash of the value that a pattern's test finds here.
+    pub(super) fn tested_value(&self, test: FieldTest) -> Option<u64> {
+        let at = self.0.partition_point(|(_, value)| value.hashes[0] < test.name);
+        let (_, value) = self.0.get(at)?;
+        (value.hashes[0] == test.name).then(|| value.hash_for(test))
+    }
+
     /// Returns the first field of this pattern that something lacks or has with other words, and both of its values.
     pub(crate) fn first_miss<'s>(&'s self, other: &'s Self) -> Option<[&'s str; 3]> {
         let (name, own) = self
             .0
             .iter()
-            .find(|field| !Self(vec![(*field).clone()]).score(other).fits())?;
+            .find(|field| !Self([(*field).clone()].into()).score(other).fits())?;
         Some([name, &own.masked, other.get(name).map_or("", |theirs| &theirs.masked)])
     }
 
@@ -284,27 +316,6 @@ pub(crate) fn words(text: &str) -> BTreeSet<String> {
     let words = text.split(|c: char| !c.is_alphanumeric());
     let words = words.filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit()));
     words.map(str::to_lowercase).collect()
-}
-
-/// Finds the partner of each item of one run in another run: the best fit among those that `may_pair` allows.
-pub(crate) fn pair(
-    first: &[&Signature],
-    second: &[&Signature],
-    may_pair: impl Fn(usize, usize) -> bool,
-) -> Vec<Option<usize>> {
-    let all = (0..first.len()).flat_map(|own| (0..second.len()).map(move |other| (own, other)));
-    let mut candidates: Vec<_> = all
-        .filter(|(own, other)| may_pair(*own, *other))
-        .map(|(own, other)| (Reverse(first[own].score(second[other])), own, other))
-        .collect();
-    candidates.sort_unstable();
-    let (mut partners, mut is_taken) = (vec![None; first.len()], vec![false; second.len()]);
-    for (_, own, other) in candidates {
-        if partners[own].is_none() && !is_taken[other] {
-            (partners[own], is_taken[other]) = (Some(other), true);
-        }
-    }
-    partners
 }
 
 #[cfg(test)]

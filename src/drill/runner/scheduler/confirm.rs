@@ -33,7 +33,8 @@ impl Scheduler<'_> {
             again.judge_again(&outcome.baseline);
             again.is_confirmed = true;
             let (was, is) = (before.verdict(), again.verdict());
-            let is_void = before.run.is_ambiguous || before.run.failure.is_some() || is_expected_late;
+            let was_overloaded = before.run.has_unplanned_timeout() && !again.run.has_unplanned_timeout();
+            let is_void = was_overloaded || before.run.is_ambiguous || before.run.failure.is_some() || is_expected_late;
             let differs = was != is && !is_void && !before.name.is_extended() && outcome.blocked_call().is_none();
             let is_misplaced = was == Verdict::Duplicate && !outcome.baseline.is_marked && !self.pace.is_patient;
             if differs && (before.run.was_parallel || is_misplaced) {
