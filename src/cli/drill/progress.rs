@@ -22,7 +22,6 @@ pub(super) struct Progress {
     pub(super) steps: UnboundedSender<DrillStep>,
     pub(super) stop: CancellationToken,
     received: UnboundedReceiver<DrillStep>,
-    signals: Signals,
     is_terminal: bool,
     outcome: DrillOutcome,
 }
@@ -30,22 +29,25 @@ pub(super) struct Progress {
 impl Progress {
     pub(super) fn new() -> Result<Self, CommandError> {
         let (steps, received) = unbounded_channel();
+        let (mut signals, stop) = (Signals::new()?, CancellationToken::new());
+        let at_signal = stop.clone();
+        // A task of its own sees the signal however busy the drill is.
+        tokio::spawn(async move {
+            signals.next().await;
+            at_signal.cancel();
+        });
         Ok(Self {
             steps,
-            stop: CancellationToken::new(),
+            stop,
             received,
-            signals: Signals::new()?,
             is_terminal: io::stderr().is_terminal(),
             outcome: DrillOutcome::default(),
         })
     }
 
     /// Does some work that a signal may end at any point.
-    pub(super) async fn unless_stopped<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
-        tokio::select! {
-            done = work => Some(done),
-            () = self.signals.next() => None,
-        }
+    pub(super) async fn unless_stopped<T>(&self, work: impl Future<Output = T>) -> Option<T> {
+        self.stop.run_until_cancelled(work).await
     }
 
     /// Runs drills to their end, and shows their steps if standard error is open. A signal cancels `stop`.
@@ -56,7 +58,6 @@ impl Progress {
                 biased;
                 Some(step) = self.received.recv() => drop(self.show(step, console.err)),
                 result = &mut drills => break result,
-                () = self.signals.next(), if !self.stop.is_cancelled() => self.stop.cancel(),
             }
         };
         while let Ok(step) = self.received.try_recv() {
