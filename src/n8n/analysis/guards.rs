@@ -159,11 +159,16 @@ impl<'g> Guards<'g> {
         updates.flat_map(marked_columns).collect()
     }
 
+    /// Returns whether a word occurs in a reader's own filter, or in a fork or a script behind it.
+    pub(crate) fn is_filtered_by(self, reader: &'g str, word: &str) -> bool {
+        let behind = self.graph.nodes_named(self.graph.reachable_from(reader));
+        let mut filters = behind.filter(|node| node.name() == reader || is_fork(node) || node.is("code"));
+        filters.any(|node| node.mentions(word))
+    }
+
     /// Returns whether the workflow leaves out the items of a node that it has marked, moved or deleted.
     pub(crate) fn skips_marked(self, reader: &'g str) -> bool {
-        let mut filters: Vec<_> = self.graph.nodes_named(self.graph.reachable_from(reader)).collect();
-        filters.retain(|node| node.name() == reader || is_fork(node) || node.is("code"));
-        let is_filtered_by = |word: &str| filters.iter().any(|node| node.mentions(word));
+        let is_filtered_by = |word: &str| self.is_filtered_by(reader, word);
         // A mailbox also lists a marked email, unless the node asks for unread ones or for a label.
         let omits_unlisted = !self.graph.get(reader).row().email || is_filtered_by("unread") || is_filtered_by("label");
         self.marks(reader).iter().any(|mark| is_filtered_by(mark))

@@ -3,6 +3,7 @@
 mod fork;
 mod guards;
 mod lineage;
+mod marks;
 mod stores;
 mod sweepers;
 mod triggers;
@@ -14,6 +15,7 @@ pub(crate) use self::guards::{Guards, has_opaque_condition};
 #[cfg(test)]
 pub(crate) use self::lineage::passes;
 pub(crate) use self::lineage::{comes_from, paths_in};
+pub(crate) use self::marks::WorkList;
 pub(crate) use self::stores::{access, keeps_history, uses_server, uses_static_data, uses_unmocked_store};
 pub(crate) use self::triggers::{Case, NoCase};
 pub(crate) use self::workflow_set::{Place, WorkflowSet};

@@ -201,9 +201,12 @@ impl WorkflowAnalysis {
 
     fn idle_mark(&self) -> Option<String> {
         let (reader, mark) = self.bundle.idle_mark.as_ref()?;
-        let (reader, mark) = (in_quotes(reader), in_quotes(mark));
+        let check = match reader == mark {
+            true => format!("{} remembers what it has passed on", in_quotes(reader)),
+            false => format!("{} finds what {} writes", in_quotes(reader), in_quotes(mark)),
+        };
         Some(format!(
-            "Even without a fault, the next tick does the same work again. Check that {reader} finds what {mark} writes."
+            "Even without a fault, the next tick does the same work again. Check that {check}."
         ))
     }
 

@@ -24,6 +24,11 @@ impl Query {
         self.has_any(&["insert", "update", "delete", "merge"])
     }
 
+    /// Returns whether it may change or remove rows that exist.
+    pub(crate) fn changes_rows(&self) -> bool {
+        self.has_any(&["set", "delete"]) && self.writes()
+    }
+
     /// Returns whether it is a `SELECT` and nothing else.
     pub(crate) fn only_reads(&self) -> bool {
         self.words.first().is_some_and(|word| word.starts_with("select")) && !self.writes()

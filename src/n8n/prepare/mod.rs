@@ -2,7 +2,7 @@
 //!
 //! `before_run` changes what the file itself shows to be missing, and `bundle` collects the copies for one trigger. After each
 //! setup run, `setup` seeds or changes one thing: `obstacles` and `dead_ends` choose it, and `replacing` does it. `items`, `values` and
-//! `seeds` make the samples. `deployed` writes the JSON that n8n gets.
+//! `seeds` make the samples. `next_tick` finds a mark that does not take hold. `deployed` writes the JSON that n8n gets.
 
 mod before_run;
 mod bundle;
@@ -11,6 +11,7 @@ mod dead_ends;
 mod deployed;
 pub(crate) mod fuzz;
 mod items;
+mod next_tick;
 mod obstacles;
 mod parameters;
 mod payments;

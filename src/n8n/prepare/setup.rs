@@ -22,6 +22,11 @@ pub(crate) struct SetupRun {
     pub(crate) executions: Vec<Execution>,
     pub(crate) sweeps: Vec<Execution>,
     pub(crate) next_tick: Option<Execution>,
+    #[cfg_attr(test, serde(default))]
+    pub(crate) called_by_next_tick: Vec<Execution>,
+    /// When the calls of the next tick arrived that made the same changes as a call of the first.
+    #[cfg_attr(test, serde(default))]
+    pub(crate) repeated_writes: Vec<OffsetDateTime>,
     /// When the calls arrived that changed something. Asking a model changes nothing.
     pub(crate) writes: Vec<OffsetDateTime>,
     /// When the calls arrived that a mock did not understand.
@@ -75,7 +80,7 @@ impl Bundle {
         let has_written = self.attribute_calls(&mut run);
         if self.seed(&run, source)
             || (source.mends && self.change_one_node(&run, has_written))
-            || self.keep_one_row(&run)
+            || self.check_next_tick(&run)
         {
             return None;
         }
@@ -178,26 +183,6 @@ impl Bundle {
             }
         }
         false
-    }
-
-    /// Seeds only one row if a tick takes fewer than there are. Else a repeat could pass for the next row's work. Returns whether it did.
-    fn keep_one_row(&mut self, run: &SetupRun) -> bool {
-        let Some(next_tick) = &run.next_tick else { return false };
-        let guards = self.guards(0);
-        // Each node that read work in the next tick, with the node that marked that work.
-        let mut marks = Vec::new();
-        for reader in guards.graph.names().filter(|node| next_tick.ran(node)) {
-            let mark = guards
-                .writers(reader)
-                .find(|writer| next_tick.ran(writer) && guards.graph.reaches(reader, writer));
-            marks.extend(mark.map(|mark| (reader.to_owned(), mark.to_owned())));
-        }
-        let has_rows = self.copies[0].samples.counts().next().is_some();
-        let is_guard = |reader: &str| {
-            guards.skips_marked(reader) || (has_rows && guards.is_log(reader) && guards.is_tested(reader))
-        };
-        self.idle_mark = marks.iter().find(|(reader, _)| is_guard(reader)).cloned();
-        !marks.is_empty() && self.copies[0].samples.keep_first()
     }
 
     /// Returns why the workflow cannot be drilled after this run.

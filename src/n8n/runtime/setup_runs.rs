@@ -83,17 +83,21 @@ impl SetupRuns<'_> {
         };
         executions.retain(|execution| !is_about_claims(execution));
         sweeps.retain(|execution| !is_about_claims(execution));
-        let since = newest["next"].as_u64().unwrap_or_default();
-        let path = format!("/_events?since={since}&limit=1000&summary=true&body_bytes=0");
-        let (_, page) = self.server.json(Method::GET, &path, None).await?;
-        let writes = arrivals(&page, |event| {
-            list(&event["summary"]["changes"]).any(|change| change["category"] != "cost")
-        });
+        let page = self.events_after(&newest).await?;
+        let writes = arrivals(&page, |event| changes(event).next().is_some());
         let unmodelled = arrivals(&page, |event| list(&event["unmodelled"]).next().is_some());
         let has_worked = !writes.is_empty() && executions.iter().all(|execution| execution.status == "success");
-        let mut next_tick = None;
+        let (mut next_tick, mut called_by_next_tick, mut repeated_writes) = (None, Vec::new(), Vec::new());
         if bundle.trigger_kind == TriggerKind::Schedule && has_worked {
+            let earlier = watch.executions().await.len();
             next_tick = Some(watch.deliver(bundle, 0, limit).await?.execution);
+            watch.settle(limit).await?;
+            called_by_next_tick = watch.executions().await.split_off(earlier);
+            called_by_next_tick.retain(|execution| execution.copy != 0);
+            let made: Vec<_> = list(&page["events"]).flat_map(changes).collect();
+            repeated_writes = arrivals(&self.events_after(&page).await?, |event| {
+                changes(event).any(|change @ [.., content]| !content.is_null() && made.contains(&change))
+            });
         }
         watch.close().await?;
         Ok(SetupRun {
@@ -102,9 +106,18 @@ impl SetupRuns<'_> {
             executions,
             sweeps,
             next_tick,
+            called_by_next_tick,
+            repeated_writes,
             writes,
             unmodelled,
         })
+    }
+
+    /// Returns the page of the journal that follows another.
+    async fn events_after(&self, page: &Value) -> Result<Value, N8nError> {
+        let since = page["next"].as_u64().unwrap_or_default();
+        let path = format!("/_events?since={since}&limit=1000&summary=true&body_bytes=0");
+        Ok(self.server.json(Method::GET, &path, None).await?.1)
     }
 
     fn time_limit(&self, bundle: &Bundle) -> Duration {
@@ -116,8 +129,14 @@ impl SetupRuns<'_> {
     }
 }
 
+/// Iterates over what a request has changed, each as its kind, target and content. Asking a model changes nothing.
+fn changes(event: &Value) -> impl Iterator<Item = [&Value; 3]> {
+    let changes = list(&event["summary"]["changes"]).filter(|change| change["category"] != "cost");
+    changes.map(|change| ["kind", "target", "content"].map(|field| &change[field]))
+}
+
 /// Returns when the wanted requests of a page of the journal arrived.
-fn arrivals(page: &Value, is_wanted: fn(&Value) -> bool) -> Vec<OffsetDateTime> {
+fn arrivals(page: &Value, is_wanted: impl Fn(&Value) -> bool) -> Vec<OffsetDateTime> {
     let events = list(&page["events"]).filter(|event| is_wanted(event));
     events
         .filter_map(|event| OffsetDateTime::parse(event["arrived"].as_str()?, &Rfc3339).ok())

@@ -185,6 +185,11 @@ impl Samples {
         (self.found.iter()).map(|(node, all)| (node.as_str(), all.iter().map(|one| one.rows.len()).sum()))
     }
 
+    /// Iterates over the rows that a node should find.
+    pub(crate) fn rows_of(&self, node: &str) -> impl Iterator<Item = &Row> {
+        self.found.get(node).into_iter().flatten().flat_map(|one| &one.rows)
+    }
+
     /// Returns all nodes of a workflow, in every form that is known.
     pub(crate) fn node_rows(&self, graph: &Graph) -> Vec<NodeRows> {
         let nodes = graph.nodes.iter().chain(self.resolved.values().flatten());
