@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use crate::attempt::{HttpMock, Outbox as _, Provider as _, ProviderInfo, ProviderSetting, ProviderSettings};
 use crate::deliver::AllowedHosts;
+use crate::ledger::summary::ToolArguments;
 use crate::ledger::{JournalLimits, Ledger};
 use crate::net::http::cors::AllowedOrigins;
 use described::{DescribedProvider, Description, StandIns};
@@ -40,6 +41,16 @@ pub struct MockSettings {
     pub files: Vec<Arc<Description>>,
     /// Whether hosts that no provider plays get a stand-in.
     pub stand_in: bool,
+}
+
+impl MockSettings {
+    /// Returns the arguments that the scripted model makes up outside a drill.
+    pub(crate) fn tool_arguments(&self) -> ToolArguments {
+        match self.declared.switch(scripted::OPTIONAL_ARGUMENTS.name) {
+            true => ToolArguments::All,
+            false => ToolArguments::Required,
+        }
+    }
 }
 
 /// Lists the settings that the providers declare.

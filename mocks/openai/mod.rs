@@ -58,6 +58,7 @@ static ABOUT: LazyLock<ProviderInfo> = LazyLock::new(|| ProviderInfo {
         "api.mistral.ai",
         "api.x.ai",
     ],
+    settings: &[crate::mocks::scripted::OPTIONAL_ARGUMENTS],
     ..ProviderInfo::DEFAULT
 });
 

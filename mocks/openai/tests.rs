@@ -1,5 +1,6 @@
 use super::*;
 use crate::attempt::testing::{TestPipeline, http_request};
+use crate::ledger::summary::ToolArguments;
 use crate::mocks::scripted::example::{arguments, example};
 use crate::store::Scope;
 
@@ -348,12 +349,16 @@ fn an_id_carries_the_number_of_the_run_as_far_as_its_schema_allows() {
         ("paid", json!({"type": "integer"}), json!(1)),
     ] {
         let object = json!({"properties": {name: schema}, "required": [name]});
-        for make in [example, arguments] {
-            assert_eq!(make(&object, Some("314159265"))[name], expected, "{object}");
+        let run = Some("314159265");
+        for made in [example(&object, run), arguments(&object, ToolArguments::Required, run)] {
+            assert_eq!(made[name], expected, "{object}");
         }
     }
     let order = json!({"properties": {"order": {"type": "string"}}, "required": ["order"]});
-    assert_eq!(arguments(&order, Some("314159265"))["order"], "text-314159265");
+    assert_eq!(
+        arguments(&order, ToolArguments::Required, Some("314159265"))["order"],
+        "text-314159265"
+    );
     assert_eq!(example(&order, Some("314159265"))["order"], "text");
 }
 
@@ -420,4 +425,38 @@ fn the_words_of_a_result_are_a_failure_only_if_the_rule_names_them() {
         );
         assert_eq!(next["tool_calls"].is_array(), is_repeated, "{result}");
     }
+}
+
+#[test]
+fn all_arguments_include_the_nullable_the_nested_and_those_in_a_description() {
+    let address = json!({"type": "object", "properties": {"city": {"type": "string"}}});
+    let properties = json!({"note": {"type": ["string", "null"]}, "address": address});
+    let strict = json!({"type": "object", "properties": properties, "required": ["note"]});
+    let made = [ToolArguments::Required, ToolArguments::All].map(|which| arguments(&strict, which, None));
+    assert_eq!(
+        made,
+        [
+            json!({"note": null}),
+            json!({"note": "text", "address": {"city": "text"}})
+        ]
+    );
+
+    let openai = openai();
+    openai
+        .pipeline
+        .store
+        .model_sessions()
+        .set_default_arguments(ToolArguments::All);
+    let description =
+        "It expects valid stringified JSON object\ncount: (description: x, type: number, required: false)";
+    let parameters = json!({"type": "object", "properties": {"input": {"type": "string"}}});
+    let tool =
+        json!({"type": "function", "function": {"name": "a", "description": description, "parameters": parameters}});
+    let message = chat(
+        &openai,
+        &json!([{"role": "user", "content": "Go."}]),
+        &json!({"tools": [tool]}),
+    );
+    let expected = json!({"input": r#"{"count":1}"#}).to_string();
+    assert_eq!(message["tool_calls"][0]["function"]["arguments"], expected);
 }

@@ -5,6 +5,7 @@ use std::cell::Cell;
 use serde_json::{Map, Value, json};
 
 use super::pattern;
+use crate::ledger::summary::ToolArguments;
 use crate::store::json_size;
 
 /// The depth from which optional parts are left out, so that a schema that contains itself has an end.
@@ -31,15 +32,15 @@ pub(crate) fn example(schema: &Value, run: Option<&str>) -> Value {
     Examples::new(schema, Purpose::Answer, run).of(schema, "", 0)
 }
 
-/// Makes the required arguments of a tool. Any free text may name the order, so each carries the number of a drill's run.
-pub(crate) fn arguments(schema: &Value, run: Option<&str>) -> Value {
-    Examples::new(schema, Purpose::Arguments, run).of(schema, "", 0)
+/// Makes the arguments of a tool. Any free text may name the order, so each carries the number of a drill's run.
+pub(crate) fn arguments(schema: &Value, which: ToolArguments, run: Option<&str>) -> Value {
+    Examples::new(schema, Purpose::Arguments(which), run).of(schema, "", 0)
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Purpose {
     Answer,
-    Arguments,
+    Arguments(ToolArguments),
 }
 
 struct Examples<'s> {
@@ -120,12 +121,12 @@ impl<'s> Examples<'s> {
         // An object may demand one of several sets of properties.
         let lists = [schema, &schema["anyOf"][0], &schema["oneOf"][0]].map(|part| part["required"].as_array());
         let is_required = |name: &str| lists.iter().flatten().any(|list| list.iter().any(|one| one == name));
-        let has_optional = self.purpose == Purpose::Answer && depth <= DEEP;
+        let has_optional = self.purpose != Purpose::Arguments(ToolArguments::Required) && depth <= DEEP;
         let properties = schema["properties"].as_object().into_iter().flatten();
         let wanted = properties.filter(|(name, _)| is_required(name) || (has_optional && *name != OTHER_FORM));
         let value = |name: &str, part: &Value| match self.purpose {
             // A strict schema requires every property, and marks the optional ones by allowing null.
-            Purpose::Arguments if allows_null(part) && part["default"].is_null() => {
+            Purpose::Arguments(ToolArguments::Required) if allows_null(part) && part["default"].is_null() => {
                 self.count(PART_SIZE + name.len());
                 Value::Null
             }
@@ -142,7 +143,7 @@ impl<'s> Examples<'s> {
             length("minLength").unwrap_or(0),
             length("maxLength").unwrap_or(usize::MAX),
         );
-        let run = self.run.filter(|_| self.purpose == Purpose::Arguments || is_id(name));
+        let run = self.run.filter(|_| self.purpose != Purpose::Answer || is_id(name));
         let lower_name = name.to_ascii_lowercase();
         let format = match schema["format"].as_str() {
             Some(format) => format,

@@ -4,7 +4,7 @@
 //! for OpenAI's format, which most providers speak besides their own, and `any_host` serves that at the hosts of the catch-all.
 //!
 //! - The model follows the tool choice. A single tool whose call is forced counts as a schema for the response.
-//!   Required arguments are null where the schema allows that.
+//!   Unless it gives optional arguments too, required ones are null where the schema allows that.
 //! - In a drill, a UUID and each text or number whose name stands for an id carry the run's number, cut or wrapped to
 //!   fit the schema. A tool's other free texts are `text-NUMBER`. Addresses and dates never change.
 //! - A token is four bytes. Hosted tools, `functions` and `n` are ignored, as are `uniqueItems`, `not` and conditions
@@ -25,7 +25,7 @@ pub(crate) mod vector;
 
 use serde_json::Value;
 
-use crate::attempt::{Operation, OperationKind, memory_estimate};
+use crate::attempt::{Operation, OperationKind, ProviderSetting, ProviderSettingKind, memory_estimate};
 use crate::ledger::Reply;
 pub(crate) use any_host::AnyHostModels;
 pub(crate) use identify::{answer_other_route, identify};
@@ -35,6 +35,13 @@ pub(crate) use rule::Rules;
 
 /// The message of a refusal that a fault demands.
 pub(crate) const REFUSED: &str = "The request was refused.";
+
+/// The setting that makes the model fill in every argument of a tool. `openai` declares it for all model providers.
+pub(crate) const OPTIONAL_ARGUMENTS: ProviderSetting = ProviderSetting {
+    name: "model_optional_arguments",
+    kind: ProviderSettingKind::Switch,
+    help: "Let the scripted model give tools their optional arguments too, at OpenAI, Anthropic, Gemini and compatible hosts",
+};
 
 /// The most bytes that JSON in a string may take when it is parsed: about 10,000 members.
 const MAX_EMBEDDED_JSON: u64 = 8 << 20;

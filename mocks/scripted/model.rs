@@ -8,7 +8,7 @@ use super::example::{arguments, example};
 use super::failure;
 use super::prompt::{Format, Prompt, Tool, ToolChoice};
 use super::rule::{Action, Rule};
-use crate::ledger::summary::ModelTurn;
+use crate::ledger::summary::{ModelTurn, ToolArguments};
 use crate::store::{DrillRun, ResultComparison, Tx};
 
 /// The tool through which n8n's agents take their structured answer.
@@ -43,11 +43,12 @@ pub(crate) fn next_turn(tx: &mut Tx<'_>, prompt: &mut Prompt, request: &Value) -
         rules: &rules,
         run: run.as_ref(),
     };
-    let (turn, is_retry) = match model.decide() {
-        Decision::New(turn) => (turn, false),
+    let (turn, is_retry, made_up) = match model.decide() {
+        Decision::New(turn) => (turn, false, None),
+        Decision::WithChoice(turn, arguments) => (turn, false, Some(arguments)),
         Decision::Retry(name) => {
             let arguments = prompt.history.arguments.clone();
-            (Turn::Call { name, arguments }, true)
+            (Turn::Call { name, arguments }, true, None)
         }
     };
     let has_retry_rule = rules.iter().any(|rule| matches!(rule.action, Action::CallAgain));
@@ -59,6 +60,7 @@ pub(crate) fn next_turn(tx: &mut Tx<'_>, prompt: &mut Prompt, request: &Value) -
         is_retry,
         may_retry,
         shows_run: run.as_ref().is_some_and(|run| run.is_shown),
+        arguments: made_up,
     };
     if let Turn::Call { name, arguments } = &turn {
         // A retry keeps the moment of the first call, so that a client which repeats this request gets the same turn.
@@ -98,6 +100,8 @@ struct Model<'m> {
 
 enum Decision {
     New(Turn),
+    /// In a drill, it calls a tool that has optional arguments, and has made up these.
+    WithChoice(Turn, ToolArguments),
     /// It calls this tool again, with the same arguments.
     Retry(String),
 }
@@ -128,17 +132,17 @@ impl Model<'_> {
                 Action::Call(name, arguments) => {
                     let tool = prompt.tools.iter().find(|tool| tool.name == *name);
                     if let Some(tool) = tool.filter(|_| !prompt.history.called.contains(name)) {
-                        return Decision::New(self.call(tool, arguments.as_ref()));
+                        return self.call(tool, arguments.as_ref());
                     }
                 }
                 Action::Choose(tools) if chosen.is_empty() => chosen = tools,
                 Action::Choose(_) => {}
             }
         }
-        Decision::New(match next_tool(prompt, chosen) {
+        match next_tool(prompt, chosen) {
             Some(tool) => self.call(tool, None),
-            None => Turn::Answer(answer(prompt, self.run_number())),
-        })
+            None => Decision::New(Turn::Answer(answer(prompt, self.run_number()))),
+        }
     }
 
     /// Returns whether a request of the last tool has failed, and the model can know it.
@@ -170,27 +174,45 @@ impl Model<'_> {
     }
 
     /// Calls a tool with the arguments of a rule, or else with some that its schema allows.
-    fn call(&self, tool: &Tool, given: Option<&Value>) -> Turn {
-        let run = self.run_number();
+    fn call(&self, tool: &Tool, given: Option<&Value>) -> Decision {
+        let (name, run) = (tool.name.clone(), self.run_number());
         let arguments = match given {
             Some(given) => serde_json::from_str(&self.with_run(&given.to_string())).unwrap_or_else(|_| given.clone()),
             None if !tool.parameters.is_object() => json!({}),
             None if is_answer_tool(self.prompt, &tool.name) => example(&tool.parameters, run),
-            None => made_up_arguments(tool, run),
+            None => {
+                let which = self.wanted_arguments();
+                let arguments = made_up_arguments(tool, which, run);
+                if self.run.is_some() && arguments != made_up_arguments(tool, which.other(), run) {
+                    return Decision::WithChoice(Turn::Call { name, arguments }, which);
+                }
+                arguments
+            }
         };
-        let name = tool.name.clone();
-        Turn::Call { name, arguments }
+        Decision::New(Turn::Call { name, arguments })
+    }
+
+    /// Returns the arguments that the drill's run asks for, or else the server's setting.
+    fn wanted_arguments(&self) -> ToolArguments {
+        let of_server = self
+            .tx
+            .attempt
+            .map(|context| context.model_sessions.default_arguments());
+        self.own_run()
+            .map(|run| run.arguments)
+            .or(of_server)
+            .unwrap_or_default()
     }
 }
 
-fn made_up_arguments(tool: &Tool, run: Option<&str>) -> Value {
+fn made_up_arguments(tool: &Tool, which: ToolArguments, run: Option<&str>) -> Value {
     let properties = tool.parameters["properties"].as_object();
     // LangChain declares the `input` of a tool that takes one text as optional, although the tool needs it.
     let input = properties.filter(|all| all.len() == 1).and_then(|all| all.get("input"));
     match (input, described_arguments(&tool.description)) {
-        (Some(_), Some(schema)) => json!({"input": arguments(&schema, run).to_string()}),
-        (Some(input), None) if input["type"] == "string" => json!({"input": arguments(input, run)}),
-        _ => arguments(&tool.parameters, run),
+        (Some(_), Some(schema)) => json!({"input": arguments(&schema, which, run).to_string()}),
+        (Some(input), None) if input["type"] == "string" => json!({"input": arguments(input, which, run)}),
+        _ => arguments(&tool.parameters, which, run),
     }
 }
 
@@ -199,17 +221,20 @@ fn described_arguments(description: &str) -> Option<Value> {
     let (_, list) = description.split_once("expects valid stringified JSON object")?;
     let parts: Vec<_> = list.split(": (description: ").collect();
     let property = |pair: &[&str]| {
-        let name = pair[0].lines().last()?.trim();
+        let name = pair[0].lines().last()?.trim().to_owned();
         let kind = match pair[1].rsplit_once(", type: ")?.1.split(',').next()? {
             "json" => "object",
             kind @ ("number" | "boolean" | "object") => kind,
             _ => "string",
         };
         let is_optional = pair[1].rsplit_once(", type: ")?.1.contains(", required: false");
-        (!is_optional).then(|| (name.to_owned(), json!({"type": kind})))
+        Some((name, json!({"type": kind}), is_optional))
     };
-    let properties: Map<_, _> = parts.windows(2).filter_map(property).collect();
-    let required: Vec<_> = properties.keys().collect();
+    let (mut properties, mut required) = (Map::new(), Vec::new());
+    for (name, schema, is_optional) in parts.windows(2).filter_map(property) {
+        required.extend((!is_optional).then(|| name.clone()));
+        properties.insert(name, schema);
+    }
     Some(json!({"type": "object", "required": required, "properties": properties}))
 }
 

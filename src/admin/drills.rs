@@ -26,6 +26,7 @@ use crate::drill::runner;
 use crate::drill::runner::DrillStep;
 use crate::drill::target::{EventRequest, UrlTarget};
 use crate::duration;
+use crate::ledger::summary::ToolArguments;
 
 /// The number of drills whose results are kept.
 const KEPT: usize = 20;
@@ -81,6 +82,7 @@ struct DrillRequest {
     model_retry: Option<bool>,
     #[serde(default)]
     model_tools: Vec<String>,
+    model_arguments: Option<ToolArguments>,
     redeliver_after: Option<String>,
     #[serde(default)]
     advance_clock: bool,
@@ -283,6 +285,7 @@ impl DrillRequest {
             once: self.once,
             model_retry: self.model_retry.unwrap_or(true),
             model_tools: self.model_tools.clone(),
+            model_arguments: self.model_arguments,
             only: parse_all("only", &self.only)?,
             skip: parse_all("skip", &self.skip)?,
             assumptions: parse_all("assume", &self.assume)?,

@@ -15,6 +15,7 @@ use serde_json::json;
 use super::query::AdminQuery;
 use super::{AdminContext, AdminError};
 use crate::client::ModelSettings;
+use crate::ledger::summary::ToolArguments;
 
 /// The most digits of a run's number.
 const MAX_DIGITS: usize = 12;
@@ -28,6 +29,8 @@ struct RunUpdate {
     baseline: bool,
     /// The id of an attempt.
     fault: Option<u64>,
+    /// By default, those of the server's setting.
+    arguments: Option<ToolArguments>,
 }
 
 /// Opens a session, which lasts as long as the client keeps the response open.
@@ -63,13 +66,18 @@ pub(super) async fn update_run(
 ) -> Result<Response, AdminError> {
     // A session has its scope already.
     params.scope()?;
-    let RunUpdate { run, baseline, fault } = read(&body, r#"{"run": "314159265", "fault": 17}"#)?;
+    let RunUpdate {
+        run,
+        baseline,
+        fault,
+        arguments,
+    } = read(&body, r#"{"run": "314159265", "fault": 17}"#)?;
     if !(1..=MAX_DIGITS).contains(&run.len()) || !run.bytes().all(|byte| byte.is_ascii_digit()) {
         let text = format!("`run` must be 1 to {MAX_DIGITS} digits, as POST /_drills/runs returns them");
         return Err(AdminError::bad(text));
     }
     let sessions = admin.pipeline.store.model_sessions();
-    if !sessions.update_run(&id, &run, baseline, fault) {
+    if !sessions.update_run(&id, &run, baseline, fault, arguments) {
         let text = format!("there is no model session `{id}`; one ends when its connection closes");
         return Err(super::error(StatusCode::NOT_FOUND, text));
     }

@@ -2,6 +2,7 @@
 
 use super::openapi::Type::{self, *};
 use crate::faults::mode_names;
+use crate::ledger::summary::ToolArguments;
 use crate::ledger::{Fate, Outcome};
 
 /// Makes the type of an object from its fields, and from those of another type, if there is one. A type with a name stands once in the document.
@@ -50,6 +51,7 @@ const SUMMARY: Type = object!("Summary" {
     key_life: OrNull(&Count), can_decline: Flag, decline_field: Optional(&TEXTS), has_later_work: Flag, cancels: TEXTS,
     model: Optional(&object! {
         tools: TEXTS, follows: OrNull(&Text), calls: OrNull(&Text), is_retry: Flag, may_retry: Flag, shows_run: Flag,
+        arguments: Optional(&TOOL_ARGUMENTS),
     }),
     changes: List(&object! {
         action: Word(|| vec!["created", "changed", "unchanged", "deleted", "unknown"]),
@@ -160,8 +162,9 @@ pub(super) const NEW_DRILL: Type = object!("NewDrill" {
     timeout: OptionalOrNull(&DURATION), once: Optional(&Flag), only: Optional(&TEXTS), skip: Optional(&TEXTS),
     assume: Optional(&TEXTS), hold_limit: OptionalOrNull(&DURATION), jobs: OptionalOrNull(&Count),
     model_retry: OptionalOrNull(&Flag), model_tools: Optional(&TEXTS), redeliver_after: OptionalOrNull(&DURATION),
-    advance_clock: Optional(&Flag),
+    advance_clock: Optional(&Flag), model_arguments: OptionalOrNull(&TOOL_ARGUMENTS),
 });
+const TOOL_ARGUMENTS: Type = Word(|| ToolArguments::NAMES.to_vec());
 const VERDICT: Type = Word(|| vec!["duplicate", "inconclusive", "lost", "safe"]);
 pub(super) const DRILL: Type = object!("Drill" {
     id: Text, url: Text, scope: OrNull(&Text), state: Word(|| vec!["running", "stopped", "done", "failed"]), seconds: OrNull(&Count),
@@ -199,8 +202,7 @@ pub(super) const NEXT_RUN: Type = object! { run: Count };
 pub(super) const MODEL_SESSIONS: Type = object! { sessions: TEXTS };
 pub(super) const MODEL_SETTINGS: Type =
     object! { retry: Optional(&Flag), tools: Optional(&TEXTS), exclusive: Optional(&Flag) };
-pub(super) const MODEL_RUN_UPDATE: Type =
-    object! { run: Text, baseline: Optional(&Flag), fault: OptionalOrNull(&Count) };
+pub(super) const MODEL_RUN_UPDATE: Type = object! { run: Text, baseline: Optional(&Flag), fault: OptionalOrNull(&Count), arguments: OptionalOrNull(&TOOL_ARGUMENTS) };
 pub(super) const MODEL_RUN: Type = object! { run: Text };
 
 const MAIL_SUMMARY: Type = object!("MailSummary" {

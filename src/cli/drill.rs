@@ -136,6 +136,7 @@ impl Drill {
             once: self.once,
             model_retry: !self.no_model_retry,
             model_tools: self.model_tool.clone(),
+            model_arguments: self.model_arguments,
             worker_env: setup.variables.clone(),
             firewall: setup.firewall.clone(),
             worker,

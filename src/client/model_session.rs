@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{ClientError, SuiteClient};
+use crate::ledger::summary::ToolArguments;
 
 /// How the scripted model acts in the runs of a session. This is the body of `PUT /_model_sessions/{id}`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -26,6 +27,8 @@ pub(crate) struct ModelSettings {
 pub(crate) struct ModelSession {
     client: SuiteClient,
     path: String,
+    /// Whether the model follows the session also in prompts without a run's number.
+    pub(crate) is_exclusive: bool,
     /// In a mutex only so that tasks can share the session.
     _connection: Mutex<Incoming>,
 }
@@ -49,13 +52,25 @@ impl ModelSession {
         Ok(Self {
             client: client.clone(),
             path,
+            is_exclusive: settings.exclusive,
             _connection: Mutex::new(connection),
         })
     }
 
     /// Adds a run. In a baseline run, the model learns what each tool returns when nothing fails.
-    pub(crate) async fn add_run(&self, run: &str, is_baseline: bool) -> Result<(), ClientError> {
-        self.update(json!({"run": run, "baseline": is_baseline})).await
+    /// Without `arguments`, the server's setting decides which ones the model makes up.
+    pub(crate) async fn add_run(
+        &self,
+        run: &str,
+        is_baseline: bool,
+        arguments: Option<ToolArguments>,
+    ) -> Result<(), ClientError> {
+        let mut body = json!({"run": run, "baseline": is_baseline});
+        // An older server rejects the field.
+        if let Some(arguments) = arguments {
+            body["arguments"] = json!(arguments);
+        }
+        self.update(body).await
     }
 
     /// Says that a call of a run is about to get a fault.

@@ -14,6 +14,7 @@ use super::shell::{quoted_without_secrets, script_without_secrets};
 use super::target::{Target, TargetKind, TargetTraits, WorkerCommands};
 use crate::client::SuiteClient;
 use crate::firewall::Firewall;
+use crate::ledger::summary::ToolArguments;
 
 /// How long nothing must come until a run is over, unless the user says otherwise: above the longest wait between two tries of n8n.
 pub const QUIET: Duration = Duration::from_secs(6);
@@ -57,6 +58,8 @@ pub(crate) struct DrillOptions {
     pub(crate) model_retry: bool,
     /// The tools that the scripted model calls, or none for all.
     pub(crate) model_tools: Vec<String>,
+    /// The arguments that it gives them, or none if the drill chooses.
+    pub(crate) model_arguments: Option<ToolArguments>,
     /// What finishes jobs that were left unfinished. It runs twice after each job.
     pub(crate) sweep: Option<Arc<dyn Target>>,
     pub(crate) worker: Option<WorkerCommands>,
@@ -110,6 +113,7 @@ impl DrillOptions {
             once: false,
             model_retry: true,
             model_tools: Vec::new(),
+            model_arguments: None,
             sweep: None,
             worker: None,
             worker_env: BTreeMap::new(),
@@ -222,6 +226,9 @@ impl DrillOptions {
         }
         for tool in &self.model_tools {
             add("model-tool", tool);
+        }
+        if let Some(arguments) = self.model_arguments {
+            add("model-arguments", arguments.name());
         }
         for (name, value) in self.sweep.iter().flat_map(|sweep| &sweep.traits().sweeper_flags) {
             add(name, value);

@@ -3,20 +3,25 @@
 //! A session belongs to no world, so it outlasts a reset. It ends when its guard is dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::Scope;
 use crate::client::ModelSettings;
 use crate::ledger::Hash;
+use crate::ledger::summary::ToolArguments;
 
 /// The most runs of a session, and faults of a run, that are kept. The oldest are forgotten.
 const MAX_KEPT: usize = 10_000;
 /// The most tools, and results of a tool, that a session learns.
 const MAX_LEARNED: usize = 1_000;
 
-/// The open sessions by id. Clones share them. No other lock is taken while theirs is held.
+/// The open sessions. Clones share them. No other lock is taken while theirs is held.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ModelSessions(Arc<Mutex<BTreeMap<String, Session>>>);
+pub(crate) struct ModelSessions {
+    by_id: Arc<Mutex<BTreeMap<String, Session>>>,
+    /// The arguments that the model makes up unless a run says otherwise.
+    default_arguments: Arc<OnceLock<ToolArguments>>,
+}
 
 #[derive(Debug)]
 struct Session {
@@ -25,8 +30,8 @@ struct Session {
     settings: Arc<ModelSettings>,
     /// The oldest first.
     runs: Vec<Run>,
-    /// The hashes of what each tool returned in the baseline.
-    baseline_results: BTreeMap<String, BTreeSet<Hash>>,
+    /// The hashes of what each tool returned in the baseline, by the arguments that it got.
+    baseline_results: BTreeMap<(String, ToolArguments), BTreeSet<Hash>>,
     has_injected_fault: bool,
     /// Whether a prompt with tools has shown one of its runs. Prompts that show none are then another client's.
     has_marked_prompts: bool,
@@ -36,6 +41,7 @@ struct Session {
 struct Run {
     number: String,
     is_baseline: bool,
+    arguments: ToolArguments,
     faults: Vec<u64>,
 }
 
@@ -52,6 +58,7 @@ pub(crate) struct DrillRun {
     session: String,
     pub(crate) number: String,
     pub(crate) settings: Arc<ModelSettings>,
+    pub(crate) arguments: ToolArguments,
     /// The attempts that got a fault.
     pub(crate) faults: Vec<u64>,
     /// Whether the prompt has the run's number in it.
@@ -68,6 +75,15 @@ pub(crate) enum ResultComparison {
 }
 
 impl ModelSessions {
+    /// Applies the server's setting. Only the first call counts.
+    pub(crate) fn set_default_arguments(&self, arguments: ToolArguments) {
+        self.default_arguments.get_or_init(|| arguments);
+    }
+
+    pub(crate) fn default_arguments(&self) -> ToolArguments {
+        self.default_arguments.get().copied().unwrap_or_default()
+    }
+
     /// Opens a session. Returns `None` if the id is taken.
     pub(crate) fn open(&self, id: &str, scope: Option<Scope>, settings: ModelSettings) -> Option<SessionGuard> {
         let mut sessions = self.lock();
@@ -105,7 +121,14 @@ impl ModelSessions {
     /// Adds a run to a session, or a fault to its run. A run stays with the session that added it first.
     ///
     /// Returns false if there is no such session.
-    pub(crate) fn update_run(&self, id: &str, number: &str, is_baseline: bool, fault: Option<u64>) -> bool {
+    pub(crate) fn update_run(
+        &self,
+        id: &str,
+        number: &str,
+        is_baseline: bool,
+        fault: Option<u64>,
+        arguments: Option<ToolArguments>,
+    ) -> bool {
         let mut sessions = self.lock();
         let mut all_runs = sessions.values().flat_map(|session| &session.runs);
         let is_new = all_runs.all(|run| run.number != number);
@@ -116,6 +139,7 @@ impl ModelSessions {
             let run = Run {
                 number: number.to_owned(),
                 is_baseline,
+                arguments: arguments.unwrap_or(self.default_arguments()),
                 faults: Vec::new(),
             };
             push_bounded(&mut session.runs, run);
@@ -153,15 +177,15 @@ impl ModelSessions {
         let Some(session) = sessions.get_mut(&run.session) else {
             return ResultComparison::UnknownTool;
         };
-        let mut runs = session.runs.iter();
+        let (mut runs, call) = (session.runs.iter(), (tool.to_owned(), run.arguments));
         let is_baseline = !session.has_injected_fault && runs.any(|own| own.is_baseline && own.number == run.number);
         if is_baseline && session.baseline_results.len() < MAX_LEARNED {
-            let known = session.baseline_results.entry(tool.to_owned()).or_default();
+            let known = session.baseline_results.entry(call.clone()).or_default();
             if known.len() < MAX_LEARNED {
                 known.insert(result);
             }
         }
-        match session.baseline_results.get(tool) {
+        match session.baseline_results.get(&call) {
             Some(known) if known.contains(&result) => ResultComparison::Same,
             Some(_) => ResultComparison::Different,
             None => ResultComparison::UnknownTool,
@@ -169,7 +193,7 @@ impl ModelSessions {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Session>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.by_id.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -183,6 +207,7 @@ impl Session {
             session: id.to_owned(),
             number: run.number.clone(),
             settings: Arc::clone(&self.settings),
+            arguments: run.arguments,
             faults: run.faults.clone(),
             is_shown,
         }
@@ -218,7 +243,7 @@ mod tests {
         let sessions = ModelSessions::default();
         let guard = sessions.open("a", None, ModelSettings::default());
         for number in ["310001", "310002"] {
-            assert!(sessions.update_run("a", number, false, None));
+            assert!(sessions.update_run("a", number, false, None, None));
         }
         let find = |prompt| {
             let run = sessions.find_run(&Scope::default(), prompt, true)?;

@@ -313,6 +313,8 @@ impl Builder {
                 .copied()
                 .collect(),
         };
+        let model_sessions = context.pipeline.store.model_sessions();
+        model_sessions.set_default_arguments(self.mocks.tool_arguments());
         let http_sender = HttpSender::new(std::mem::take(&mut self.allowed), [context.authority.pem()])?
             .until(context.pipeline.stop.clone());
         let relays = RelayRegistry::beside(

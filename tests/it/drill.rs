@@ -7,6 +7,7 @@ mod exits;
 mod extended;
 mod files;
 mod limits;
+mod optional_arguments;
 mod queues;
 mod released;
 mod reports;

@@ -19,6 +19,7 @@ use crate::drill::shell::quoted;
 use crate::firewall::AllowedPort;
 use crate::input::STDIN;
 use crate::ledger::secrets;
+use crate::ledger::summary::ToolArguments;
 use crate::mocks::stripe::trigger::event_names;
 
 /// The arguments of `ackdrop drill`.
@@ -114,6 +115,9 @@ pub struct Drill {
     /// Let the scripted model call only this tool, instead of all that it is offered; repeatable
     #[arg(long, value_name = "NAME", help_heading = "Agents")]
     pub(super) model_tool: Vec<String>,
+    /// Let the scripted model give tools only their `required` arguments, or `all`; by default the drill tries both and keeps one
+    #[arg(long, value_name = "WHICH", help_heading = "Agents")]
+    pub(super) model_arguments: Option<ToolArguments>,
     /// A run is over when no call has come for this long; set it above your longest wait between two tries
     #[arg(long, value_name = "TIME", default_value = "6s", value_parser = duration, help_heading = "Timing")]
     pub(super) quiet: Duration,

@@ -10,6 +10,7 @@ mod names;
 pub(crate) mod network;
 mod omissions;
 mod reruns;
+mod tool_arguments;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -111,6 +112,7 @@ impl DrillOutcome {
         mut omitted: Vec<(String, String)>,
     ) -> Self {
         omitted.extend(model::omission(options, &baseline));
+        omitted.extend(tool_arguments::omissions(options, &baseline));
         let why = "only the first event created it, and later events use it";
         let set_up = baseline.set_up_by_first.iter();
         omitted.extend(set_up.map(|effect| (CallName::of_effect(effect, "").phrase(), why.to_owned())));
@@ -130,6 +132,7 @@ impl DrillOutcome {
             direct: DirectConnections::of(options, baseline.is_async),
             model_assumptions: model::assumptions(options, &baseline),
             has_delayed_retries: !baseline.is_async && options.delay_before(retry).is_some(),
+            arguments: tool_arguments::repeat_flag(&baseline) + &options.command_line(),
             baseline,
             names,
             planned: pending.clone(),
@@ -138,7 +141,6 @@ impl DrillOutcome {
             is_whole: options.only.is_empty() && options.skip.is_empty(),
             fails_on_lost: options.fails_on_lost,
             hold_limit: options.hold_limit,
-            arguments: options.command_line(),
             selection: options.selection(),
             date: today(),
             target: options.traits().clone(),

@@ -53,7 +53,7 @@ pub(crate) fn check_baseline(options: &DrillOptions, baseline: &Baseline) -> Res
 
 /// Returns what the verdict takes for granted about the model. That is nothing unless it calls a tool.
 pub(crate) fn assumptions(options: &DrillOptions, baseline: &Baseline) -> Vec<String> {
-    let mut all = Vec::new();
+    let mut all = Vec::from_iter(super::tool_arguments::assumption(baseline));
     if tool_calls(&baseline.run).any(|turn| turn.may_retry) {
         all.push(
             "the model calls a tool again after it met a fault, once and with the same arguments, where a real model may reword them or invent a new key (--no-model-retry)"

@@ -3,6 +3,7 @@
 //! `scheduler` runs the baseline (`preparation`) and all scenarios. `executor` plays one `history`, in which `injector` and
 //! `second_fault` choose the requests that get a fault and `faulting` applies it. They share a `session`, whose `recorder` follows the server.
 
+mod argument_trials;
 mod clock;
 mod executor;
 mod failing_baseline;

@@ -7,6 +7,7 @@ use http::Method;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
+use super::argument_trials::run_without_fault;
 use super::executor::execute;
 use super::no_write;
 use super::session::{Pace, Session};
@@ -77,6 +78,7 @@ pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
         return Err(DrillError::KnownEvent(knows_its_event(options)));
     }
     baseline.note_first_event(only_at_first);
+    session.argument_trials().complete(&mut baseline);
     model::check_baseline(options, &baseline).map_err(|error| explained(error, &baseline.run))?;
     complete_baseline(options, &mut baseline);
     if !baseline.is_async && !options.is_self_contained() && !options.traits().is_hosted() {
@@ -207,7 +209,7 @@ async fn ends_early(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> R
 }
 
 async fn fault_free(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> Result<Run, DrillError> {
-    let mut run = execute(session, baseline, ScenarioName::BASELINE, pace).await?;
+    let mut run = run_without_fault(session, baseline, pace).await?;
     run.responses = responses(session, &run).await?;
     session.note_baseline(&run);
     match (&run.failure, run.final_error()) {

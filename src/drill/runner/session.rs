@@ -1,8 +1,9 @@
 //! What all runs of a drill share.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use super::argument_trials::ArgumentTrials;
 use super::recorder::Recorder;
 use super::rejections::Rejections;
 use super::rules::InstalledRules;
@@ -10,6 +11,7 @@ use crate::client::{ClientError, ModelSession};
 use crate::drill::observed::Run;
 use crate::drill::options::DrillOptions;
 use crate::drill::target::{ProcessTree, StartedWorker};
+use crate::ledger::summary::ToolArguments;
 
 /// A drill that is under way.
 #[derive(Debug)]
@@ -23,8 +25,9 @@ pub(crate) struct Session<'o> {
     pub(crate) first_revision: u64,
     /// The latest run without a fault, if it ended with an error.
     failed_baseline: Mutex<Option<Run>>,
-    /// What the server had rejected before the drill.
-    earlier_rejections: Rejections,
+    argument_trials: Mutex<ArgumentTrials>,
+    /// What the server has rejected before the drill, or in a run that does not count.
+    disregarded_rejections: Mutex<Rejections>,
     /// What the server has rejected in all runs, if it is reset before each.
     summed_rejections: Mutex<Rejections>,
     /// The processes that commands left behind. Other runs may use them, so they end with the drill.
@@ -59,7 +62,12 @@ impl<'o> Session<'o> {
             model,
             rules: InstalledRules::default(),
             worker: StartedWorker::default(),
-            earlier_rejections,
+            argument_trials: Mutex::default(),
+            disregarded_rejections: Mutex::new(if options.traits().resets {
+                Rejections::default()
+            } else {
+                earlier_rejections
+            }),
             summed_rejections: Mutex::default(),
             leftovers: Mutex::default(),
         }
@@ -79,34 +87,39 @@ impl<'o> Session<'o> {
     }
 
     pub(crate) fn keep_until_end(&self, trees: impl IntoIterator<Item = ProcessTree>) {
-        self.leftovers
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .extend(trees);
+        lock(&self.leftovers).extend(trees);
     }
 
     /// Keeps what the server has rejected in a run, if the next run resets it.
     pub(crate) async fn keep_rejections(&self) -> Result<(), ClientError> {
         if self.resets() {
             let rejected = Rejections::read(self.options).await?;
-            self.summed_rejections
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .add(&rejected);
+            lock(&self.summed_rejections).add(&rejected);
         }
         Ok(())
     }
 
     /// Returns what the server has rejected during the drill.
     pub(crate) async fn rejections(&self) -> Result<Rejections, ClientError> {
-        if self.resets() {
-            return Ok(self
-                .summed_rejections
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .clone());
-        }
-        Ok(Rejections::read(self.options).await?.since(&self.earlier_rejections))
+        let all = match self.resets() {
+            true => lock(&self.summed_rejections).clone(),
+            false => Rejections::read(self.options).await?,
+        };
+        Ok(all.since(&lock(&self.disregarded_rejections)))
+    }
+
+    /// Leaves out what the server has rejected in a run that does not count.
+    pub(super) fn disregard(&self, rejections: &Rejections) {
+        lock(&self.disregarded_rejections).add(rejections);
+    }
+
+    pub(super) fn argument_trials(&self) -> MutexGuard<'_, ArgumentTrials> {
+        lock(&self.argument_trials)
+    }
+
+    /// Returns the arguments that the model makes up in a new run, or none for the server's setting.
+    pub(super) fn tool_arguments(&self) -> Option<ToolArguments> {
+        self.options.model_arguments.or(self.argument_trials().current)
     }
 
     /// Returns whether each run begins with a reset of the server.
@@ -116,8 +129,12 @@ impl<'o> Session<'o> {
 
     /// Returns whether anything can call between two runs.
     pub(crate) fn may_call_late(&self) -> bool {
-        let leftovers = self.leftovers.lock().unwrap_or_else(PoisonError::into_inner);
+        let leftovers = lock(&self.leftovers);
         !(self.options.is_self_contained() || (self.options.traits().is_hosted() && self.options.worker.is_none()))
             || leftovers.iter().any(ProcessTree::is_running)
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

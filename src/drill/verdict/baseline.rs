@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::argument_choice::ArgumentChoice;
 use super::pattern_index::{PatternIndex, pair};
 use super::signature::{Signature, TargetPattern, masked, without_run};
 use super::state;
@@ -49,6 +50,8 @@ pub(crate) struct Baseline {
     /// Whether every call shows its run.
     pub(crate) is_marked: bool,
     pub(crate) assumptions: Vec<Assumption>,
+    /// The arguments that its model makes up, if the drill has chosen them.
+    pub(crate) argument_choice: Option<ArgumentChoice>,
 }
 
 /// A request of the baseline that has an effect.

@@ -4,6 +4,7 @@
 //! `signature` and `content` define. `two_events`, `failed_read` and `extras` add what only those histories can show. `doubt`,
 //! `failed_job`, `recalculation` and `unmodelled` find the reasons why a run proves nothing.
 
+mod argument_choice;
 mod baseline;
 mod baseline_verdict;
 mod compare;
@@ -26,6 +27,7 @@ pub(crate) mod unmodelled;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+pub(crate) use self::argument_choice::{ArgumentChoice, ChoiceReason, Trial, made_up_arguments};
 pub(crate) use self::baseline::{Baseline, Expected};
 pub(crate) use self::baseline_verdict::{judge_baseline, like_payments, reused_key};
 use self::compare::{Comparison, compare, count};

@@ -134,7 +134,7 @@ impl Deployment {
     async fn begin(&self, run_id: &str) -> Result<(), N8nError> {
         self.n8n.control.begin(run_id);
         if let Some(model) = &self.model {
-            model.add_run(run_id, false).await?;
+            model.add_run(run_id, false, None).await?;
         }
         Ok(())
     }

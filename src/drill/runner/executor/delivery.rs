@@ -19,7 +19,10 @@ use crate::drill::verdict::judge;
 pub(super) async fn next_event(session: &Session<'_>, is_baseline: bool) -> Result<String, ClientError> {
     let (_, next) = session.options.client.json(Method::POST, "/_drills/runs", None).await?;
     let id = next["run"].to_string();
-    session.model.add_run(&id, is_baseline).await?;
+    session
+        .model
+        .add_run(&id, is_baseline, session.tool_arguments())
+        .await?;
     Ok(id)
 }
 
