@@ -20,8 +20,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crate::attempt::{HttpMock, Outbox as _, Provider as _, ProviderInfo, ProviderSetting, ProviderSettings};
+use crate::client::ToolArguments;
 use crate::deliver::AllowedHosts;
-use crate::ledger::summary::ToolArguments;
 use crate::ledger::{JournalLimits, Ledger};
 use crate::net::http::cors::AllowedOrigins;
 use described::{DescribedProvider, Description, StandIns};

@@ -1,6 +1,6 @@
 use super::*;
 use crate::attempt::testing::{TestPipeline, http_request};
-use crate::ledger::summary::ToolArguments;
+use crate::client::ToolArguments;
 use crate::mocks::scripted::example::{arguments, example};
 use crate::store::Scope;
 

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use serde_json::{Map, Value, json};
 
 use super::pattern;
-use crate::ledger::summary::ToolArguments;
+use crate::client::ToolArguments;
 use crate::store::json_size;
 
 /// The depth from which optional parts are left out, so that a schema that contains itself has an end.

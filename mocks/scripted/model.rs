@@ -8,7 +8,8 @@ use super::example::{arguments, example};
 use super::failure;
 use super::prompt::{Format, Prompt, Tool, ToolChoice};
 use super::rule::{Action, Rule};
-use crate::ledger::summary::{ModelTurn, ToolArguments};
+use crate::client::ToolArguments;
+use crate::ledger::summary::ModelTurn;
 use crate::store::{DrillRun, ResultComparison, Tx};
 
 /// The tool through which n8n's agents take their structured answer.

@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::query::AdminQuery;
 use super::{AdminContext, AdminError};
-use crate::client::SuiteClient;
+use crate::client::{SuiteClient, ToolArguments};
 use crate::deliver::{DeliveryTarget, SendErrorKind};
 use crate::drill::error::DrillError;
 use crate::drill::options::{ClockAccess, DrillOptions, HOLD_LIMIT, JOBS, QUIET, TIMEOUT, flags};
@@ -26,7 +26,6 @@ use crate::drill::runner;
 use crate::drill::runner::DrillStep;
 use crate::drill::target::{EventRequest, UrlTarget};
 use crate::duration;
-use crate::ledger::summary::ToolArguments;
 
 /// The number of drills whose results are kept.
 const KEPT: usize = 20;

@@ -14,8 +14,7 @@ use serde_json::json;
 
 use super::query::AdminQuery;
 use super::{AdminContext, AdminError};
-use crate::client::ModelSettings;
-use crate::ledger::summary::ToolArguments;
+use crate::client::{ModelSettings, ToolArguments};
 
 /// The most digits of a run's number.
 const MAX_DIGITS: usize = 12;

@@ -1,8 +1,8 @@
 //! The types of what the admin API takes and answers, as its OpenAPI document describes them. A test compares them with real answers.
 
 use super::openapi::Type::{self, *};
+use crate::client::ToolArguments;
 use crate::faults::mode_names;
-use crate::ledger::summary::ToolArguments;
 use crate::ledger::{Fate, Outcome};
 
 /// Makes the type of an object from its fields, and from those of another type, if there is one. A type with a name stands once in the document.

@@ -7,7 +7,7 @@ use time::Duration;
 /// A setting of a provider. Flag, variable, file key and help follow from it.
 #[derive(Debug)]
 pub struct ProviderSetting {
-    /// The name. It begins with the provider's: `orders_require_key` is `--orders-require-key`.
+    /// The name. It begins with the provider's, or with what several providers share: `orders_require_key` is `--orders-require-key`.
     pub name: &'static str,
     /// The type of its value.
     pub kind: ProviderSettingKind,

@@ -14,7 +14,7 @@ use hyper_util::rt::TokioExecutor;
 use serde::Deserialize;
 use serde_json::Value;
 
-pub(crate) use self::model_session::{ModelSession, ModelSettings};
+pub(crate) use self::model_session::{ModelSession, ModelSettings, ToolArguments};
 pub use self::sse::{Decoder, LineTooLong};
 
 /// Why a call to the suite failed.

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{ClientError, SuiteClient};
-use crate::ledger::summary::ToolArguments;
 
 /// How the scripted model acts in the runs of a session. This is the body of `PUT /_model_sessions/{id}`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -20,6 +19,43 @@ pub(crate) struct ModelSettings {
     pub(crate) tools: Vec<String>,
     /// Whether only the drilled program calls, so that a prompt without a run's number belongs to the newest run.
     pub(crate) exclusive: bool,
+}
+
+/// The arguments of a tool that the scripted model makes up.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum ToolArguments {
+    #[default]
+    Required,
+    All,
+}
+
+impl ToolArguments {
+    pub(crate) const NAMES: [&str; 2] = [Self::Required.name(), Self::All.name()];
+
+    /// Returns its name in flags and in JSON.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Required => "required",
+            Self::All => "all",
+        }
+    }
+
+    pub(crate) fn other(self) -> Self {
+        match self {
+            Self::Required => Self::All,
+            Self::All => Self::Required,
+        }
+    }
+}
+
+impl std::str::FromStr for ToolArguments {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let found = [Self::Required, Self::All].into_iter().find(|one| one.name() == text);
+        found.ok_or_else(|| format!("must be {}", Self::NAMES.join(" or ")))
+    }
 }
 
 /// An open session. The server forgets it when this is dropped or the process dies, because its connection then closes.

@@ -12,9 +12,8 @@ use super::observed::TryReason;
 use super::scenario::{Injection, Redelivery, ScenarioName};
 use super::shell::{quoted_without_secrets, script_without_secrets};
 use super::target::{Target, TargetKind, TargetTraits, WorkerCommands};
-use crate::client::SuiteClient;
+use crate::client::{SuiteClient, ToolArguments};
 use crate::firewall::Firewall;
-use crate::ledger::summary::ToolArguments;
 
 /// How long nothing must come until a run is over, unless the user says otherwise: above the longest wait between two tries of n8n.
 pub const QUIET: Duration = Duration::from_secs(6);

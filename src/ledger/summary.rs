@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicBool;
 use serde::{Deserialize, Serialize};
 
 use super::{Effect, Hash};
+use crate::client::ToolArguments;
 
 /// The decoded values of a request, by name. A nested one has a dotted name.
 pub(crate) type Fields = BTreeMap<String, String>;
@@ -74,43 +75,6 @@ pub(crate) struct ModelTurn {
     /// Which arguments the model made up in a drill, if the tool that it called has optional ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) arguments: Option<ToolArguments>,
-}
-
-/// The arguments of a tool that the scripted model makes up.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum ToolArguments {
-    #[default]
-    Required,
-    All,
-}
-
-impl ToolArguments {
-    pub(crate) const NAMES: [&str; 2] = [Self::Required.name(), Self::All.name()];
-
-    /// Returns its name in flags and in JSON.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Required => "required",
-            Self::All => "all",
-        }
-    }
-
-    pub(crate) fn other(self) -> Self {
-        match self {
-            Self::Required => Self::All,
-            Self::All => Self::Required,
-        }
-    }
-}
-
-impl std::str::FromStr for ToolArguments {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let found = [Self::Required, Self::All].into_iter().find(|one| one.name() == text);
-        found.ok_or_else(|| format!("must be {}", Self::NAMES.join(" or ")))
-    }
 }
 
 /// The protocol of an attempt.

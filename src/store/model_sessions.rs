@@ -6,9 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::Scope;
-use crate::client::ModelSettings;
+use crate::client::{ModelSettings, ToolArguments};
 use crate::ledger::Hash;
-use crate::ledger::summary::ToolArguments;
 
 /// The most runs of a session, and faults of a run, that are kept. The oldest are forgotten.
 const MAX_KEPT: usize = 10_000;

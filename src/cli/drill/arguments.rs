@@ -11,6 +11,7 @@ use super::file::FileOptions;
 use super::fix_arguments::Fix;
 use crate::cli::CommandError;
 use crate::cli::target::SuiteTarget;
+use crate::client::ToolArguments;
 use crate::config::duration;
 use crate::drill::assumption::Assumption;
 use crate::drill::options::JOBS;
@@ -19,7 +20,6 @@ use crate::drill::shell::quoted;
 use crate::firewall::AllowedPort;
 use crate::input::STDIN;
 use crate::ledger::secrets;
-use crate::ledger::summary::ToolArguments;
 use crate::mocks::stripe::trigger::event_names;
 
 /// The arguments of `ackdrop drill`.

@@ -139,6 +139,14 @@ mod tests {
     use super::{Console, DrillStep, Progress};
 
     #[tokio::test]
+    async fn a_signal_stops_a_drill_that_is_too_busy_to_look_for_it() {
+        let progress = Progress::new().unwrap();
+        rustix::process::kill_process(rustix::process::getpid(), rustix::process::Signal::TERM).unwrap();
+        let stopped = tokio::time::timeout(std::time::Duration::from_secs(120), progress.stop.cancelled());
+        stopped.await.expect("the signal is seen without a call of `follow`");
+    }
+
+    #[tokio::test]
     async fn a_note_is_shown_even_if_the_drills_end_right_after_it() {
         let (mut progress, mut err) = (Progress::new().unwrap(), Vec::new());
         let mut console = Console {

@@ -1,10 +1,10 @@
 //! What a report says about the optional arguments of an agent's tools.
 
 use super::CallName;
+use crate::client::ToolArguments;
 use crate::drill::options::DrillOptions;
 use crate::drill::verdict::{Baseline, ChoiceReason, made_up_arguments};
 use crate::drill::wording::distinct;
-use crate::ledger::summary::ToolArguments;
 use crate::terminal::printable;
 
 /// Says which arguments the model made up and why, if a tool has optional ones.

@@ -3,12 +3,12 @@
 use super::executor::execute;
 use super::rejections::Rejections;
 use super::session::{Pace, Session};
+use crate::client::ToolArguments;
 use crate::drill::error::DrillError;
 use crate::drill::observed::Run;
 use crate::drill::outcome::{DirectConnections, model};
 use crate::drill::scenario::ScenarioName;
 use crate::drill::verdict::{ArgumentChoice, Baseline, Effect, Neighbours, Trial, made_up_arguments};
-use crate::ledger::summary::ToolArguments;
 
 /// What a drill knows about the arguments that its model makes up.
 #[derive(Clone, Debug, Default)]

@@ -1,6 +1,6 @@
 //! Runs a drill against a server.
 //!
-//! `scheduler` runs the baseline (`preparation`) and all scenarios. `executor` plays one `history`, in which `injector` and
+//! `scheduler` runs the baseline (`preparation`, `argument_trials`) and all scenarios. `executor` plays one `history`, in which `injector` and
 //! `second_fault` choose the requests that get a fault and `faulting` applies it. They share a `session`, whose `recorder` follows the server.
 
 mod argument_trials;

@@ -7,11 +7,10 @@ use super::argument_trials::ArgumentTrials;
 use super::recorder::Recorder;
 use super::rejections::Rejections;
 use super::rules::InstalledRules;
-use crate::client::{ClientError, ModelSession};
 use crate::drill::observed::Run;
+use crate::client::{ClientError, ModelSession, ToolArguments};
 use crate::drill::options::DrillOptions;
 use crate::drill::target::{ProcessTree, StartedWorker};
-use crate::ledger::summary::ToolArguments;
 
 /// A drill that is under way.
 #[derive(Debug)]

@@ -2,9 +2,10 @@
 
 use super::signature::{masked, without_run};
 use super::state::{Effect, effects};
+use crate::client::ToolArguments;
 use crate::drill::assumption::Assumption;
 use crate::drill::observed::Run;
-use crate::ledger::summary::{Action, Category, ToolArguments};
+use crate::ledger::summary::{Action, Category};
 
 /// A run without faults in which the model made up these arguments.
 #[derive(Clone, Debug)]
