@@ -72,7 +72,8 @@ impl Bundle {
             let has_run_again = run.in_next_tick(copy).any(|tick| tick.ran(mark));
             (has_run_again && !repeated.is_empty()) || (guards.skips_marked(reader) && repeated.iter().any(is_cut_off))
         };
-        marks.into_iter().find(is_ignored).map(|(_, mark)| mark)
+        let ignored = marks.into_iter().filter(is_ignored).map(|(_, mark)| mark);
+        ignored.min_by_key(|mark| *mark == reader)
     }
 
     /// Returns a reader, the owner's nodes behind it, and those of the sub-workflows that they call.

@@ -68,6 +68,10 @@ impl Scheduler<'_> {
                 doubt,
                 Some(Doubt::NotFired | Doubt::Disturbed(_) | Doubt::RunFailed(RunFailure::Timeout(_)))
             );
+            // A job that has failed for a timeout may not have come as far as its duplicate.
+            let was_cut_short =
+                result.verdict() == Verdict::Review && result.run.was_parallel && result.run.has_unplanned_timeout();
+            let is_passing = is_passing || was_cut_short;
             let may_differ_alone = !result.name.is_extended() || result.run.was_parallel;
             is_passing && may_differ_alone && (result.verdict() != Verdict::Duplicate || result.run.is_ambiguous)
         };
