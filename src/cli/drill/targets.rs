@@ -63,6 +63,7 @@ impl Drill {
         fields.insert("event".to_owned(), event.as_str().into());
         let fields = Value::Object(fields);
         Trigger::deserialize(&fields).map_err(wrong)?;
+        check_is_sent_once(&fields).map_err(CommandError::Usage)?;
         let flag = format!("--stripe-event {event}");
         Ok(Some(TriggeredEvent::new(
             server.client.clone(),
@@ -153,4 +154,33 @@ pub(super) fn body(argument: Option<&str>, console: &mut Console<'_>) -> Result<
     let event = console.read(name)?;
     json_body::warn_if_invalid_event(name, &event, console);
     Ok(event)
+}
+
+/// Rejects the fields that ask the mock for copies or for another order. The drill sends the event itself, so they would have no effect.
+fn check_is_sent_once(fields: &Value) -> Result<(), String> {
+    let asked = [
+        ("copies", !fields["copies"].is_null() && fields["copies"] != 1),
+        ("shuffle", fields["shuffle"] == true),
+    ];
+    match asked.iter().find(|(_, is_asked)| *is_asked) {
+        None => Ok(()),
+        Some((name, _)) => Err(format!(
+            "a drill repeats its event itself, so -d cannot have `{name}`; remove it, or use `ackdrop stripe trigger --{name}`"
+        )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::check_is_sent_once;
+
+    #[test]
+    fn copies_and_another_order_are_rejected() {
+        let error = |fields| check_is_sent_once(&fields).unwrap_err();
+        assert!(error(json!({"copies": 5})).contains("-d cannot have `copies`"));
+        assert!(error(json!({"shuffle": true})).contains("-d cannot have `shuffle`"));
+        assert!(check_is_sent_once(&json!({"amount": 5, "copies": 1, "shuffle": false})).is_ok());
+    }
 }

@@ -67,7 +67,7 @@ pub(crate) fn for_duplicate(
         }
         Cause::NoKey | Cause::NewKey => {
             let lead = match cause {
-                Cause::NoKey => format!("Send a key in {place}, made from the {job} and the same on every try."),
+                Cause::NoKey => format!("Send a key in {place}, made from the {job}."),
                 _ => {
                     format!("Make the key in {place} from the {job}. An SDK's own key is random, so the next run of the job has another.")
                 }

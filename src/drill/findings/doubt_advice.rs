@@ -185,7 +185,7 @@ fn for_kind(outcome: &DrillOutcome, result: &ScenarioResult, doubt: &Doubt) -> A
             );
             let fix = format!(
                 "If it adds to what it has read, record the {} under a unique key in the same transaction, and skip the update if it is there.",
-                outcome.event
+                outcome.job_name()
             );
             Advice {
                 assume: Some(flag(Assumed::Repeatable, format!("SQL {}", column.table))),

@@ -36,6 +36,21 @@ pub(super) fn for_gap(outcome: &DrillOutcome, gap: Gap) -> Advice {
             "Give each run a new customer or user, with {run} in its id. If another client made the call, use --scope.",
             &outcome.baseline.only_at_first,
         ),
+        Gap::OtherArguments => (
+            "The agent does other work with and without optional arguments".to_owned(),
+            format!(
+                "One drill takes only one of the two ways, so it has not tried {}.",
+                phrases(
+                    outcome
+                        .baseline
+                        .argument_choice
+                        .as_ref()
+                        .map_or(&[], |choice| &choice.missed)
+                )
+            ),
+            "Drill twice: with --model-arguments required, and with --model-arguments all.",
+            &[],
+        ),
         Gap::NoScenario => (
             "No scenario was tried".to_owned(),
             "None of the chosen scenarios happened as described, or they can only lead to a warning.".to_owned(),

@@ -23,14 +23,17 @@ pub(crate) enum Gap {
     OutsideScope,
     /// Only the first event did some work, so no scenario could repeat it.
     FirstEventOnly,
+    /// An agent also succeeds with the other choice of its tools' optional arguments, and then does other work.
+    OtherArguments,
     NoScenario,
 }
 
 impl Gap {
-    const ALL: [Self; 4] = [
+    const ALL: [Self; 5] = [
         Self::BlockedScenarios,
         Self::OutsideScope,
         Self::FirstEventOnly,
+        Self::OtherArguments,
         Self::NoScenario,
     ];
 
@@ -39,6 +42,10 @@ impl Gap {
             Self::BlockedScenarios => !outcome.blocked.is_empty(),
             Self::OutsideScope => !outcome.outside_scope.is_empty(),
             Self::FirstEventOnly => !outcome.baseline.only_at_first.is_empty(),
+            Self::OtherArguments => {
+                let mut choice = outcome.baseline.argument_choice.iter();
+                choice.any(|choice| choice.other.has_succeeded() && !choice.missed.is_empty())
+            }
             // A drill that has failed, was stopped or was blocked already says why it tried nothing.
             Self::NoScenario => {
                 let is_explained = outcome.has_result(Verdict::Duplicate)
@@ -63,7 +70,7 @@ pub(crate) struct Check {
 
 /// The checks, in their order. The last one always applies.
 #[rustfmt::skip]
-static CHECKS: [Check; 12] = {
+static CHECKS: [Check; 13] = {
     use Verdict::{Accepted, Duplicate, Inconclusive, Lost, Review, Safe};
     [
         check("duplicate",             Duplicate,    Exit::Failure,      |drill| drill.has_result(Duplicate)),
@@ -72,6 +79,7 @@ static CHECKS: [Check; 12] = {
         check("blocked-scenarios",     Inconclusive, Exit::Inconclusive, |drill| Gap::BlockedScenarios.is_in(drill)),
         check("outside-scope",         Inconclusive, Exit::Inconclusive, |drill| Gap::OutsideScope.is_in(drill)),
         check("first-event-only",      Inconclusive, Exit::Inconclusive, |drill| Gap::FirstEventOnly.is_in(drill)),
+        check("other-arguments",       Inconclusive, Exit::Inconclusive, |drill| Gap::OtherArguments.is_in(drill)),
         check("no-scenario",           Inconclusive, Exit::Inconclusive, |drill| Gap::NoScenario.is_in(drill)),
         check("fail-on-lost",          Lost,         Exit::Failure,      |drill| drill.fails_on_lost && drill.has_result(Lost)),
         check("lost",                  Lost,         Exit::Success,      |drill| drill.has_result(Lost)),

@@ -127,6 +127,7 @@ impl DrillOutcome {
         } else {
             TryReason::AfterError
         };
+        let named_baseline = options.only.iter().find(|name| **name == ScenarioName::BASELINE);
         let mut outcome = Self {
             event: options.traits().event_name.clone(),
             direct: DirectConnections::of(options, baseline.is_async),
@@ -135,7 +136,7 @@ impl DrillOutcome {
             arguments: tool_arguments::repeat_flag(&baseline) + &options.command_line(),
             baseline,
             names,
-            planned: pending.clone(),
+            planned: pending.iter().chain(named_baseline).copied().collect(),
             pending,
             omitted,
             is_whole: options.only.is_empty() && options.skip.is_empty(),
@@ -334,13 +335,15 @@ impl DrillOutcome {
         (self.names.len(), done.count(), self.pending.len())
     }
 
-    /// Iterates over the scenarios whose fault happened as they say.
+    /// Iterates over the scenarios whose fault happened as they say. The baseline is one only if the user has asked for it.
     pub(crate) fn tried_scenarios(&self) -> impl Iterator<Item = ScenarioName> {
         let results = self.results.iter();
         let tried = results.filter(|result| result.run.fired && result.untried().is_none());
-        tried
+        let with_fault = tried
             .map(|result| result.name)
-            .filter(|name| *name != ScenarioName::BASELINE)
+            .filter(|name| *name != ScenarioName::BASELINE);
+        let named_baseline = self.planned.iter().find(|name| **name == ScenarioName::BASELINE);
+        with_fault.chain(named_baseline.copied())
     }
 
     pub(crate) fn tried(&self) -> usize {

@@ -172,9 +172,8 @@ pub(crate) fn omissions(outcome: &DrillOutcome) -> Vec<String> {
             let (names, event) = (listed(&outcome.blocked), &outcome.event);
             format!("{names} (no {event} got through any more; repair that first)")
         }),
-        is_untried(Untried::ClientWaited).then(|| {
-            format!("a client timeout (it waits longer than {limit}; shorten its timeout, or raise --hold-limit)")
-        }),
+        is_untried(Untried::ClientWaited)
+            .then(|| format!("a client timeout (it waits over {limit}; shorten its timeout, or raise --hold-limit)")),
         is_untried(Untried::ClientLeft)
             .then(|| "the event again during a call (the client gave up first; lower --hold-limit)".to_owned()),
         is_untried(Untried::SurvivedKill)

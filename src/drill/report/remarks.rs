@@ -188,7 +188,7 @@ fn tried(outcome: &DrillOutcome) -> String {
     let watched = match outcome.quiet {
         Some(quiet) => format!("Watched until no call had come for {}", duration_text(quiet)),
         None if outcome.target.is_hosted() => "Watched until all executions had ended".to_owned(),
-        None => "Watched until the command's processes had ended".to_owned(),
+        None => "Watched until its processes ended".to_owned(),
     };
     let tried: Vec<_> = outcome.tried_scenarios().collect();
     let added = tried.iter().filter(|name| !outcome.planned.contains(name)).count();

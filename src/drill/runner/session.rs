@@ -7,8 +7,8 @@ use super::argument_trials::ArgumentTrials;
 use super::recorder::Recorder;
 use super::rejections::Rejections;
 use super::rules::InstalledRules;
-use crate::drill::observed::Run;
 use crate::client::{ClientError, ModelSession, ToolArguments};
+use crate::drill::observed::Run;
 use crate::drill::options::DrillOptions;
 use crate::drill::target::{ProcessTree, StartedWorker};
 

@@ -39,7 +39,6 @@ impl TriggeredEvent {
         }
         let fields = serde_json::from_str(&self.fields.replace("{run}", run_id));
         let mut fields: Value = fields.map_err(|error| error.to_string())?;
-        check_is_sent_once(&fields)?;
         fields["run"] = run_id.parse::<u64>().ok().into();
         fields["deliver"] = false.into();
         let result = self.client.json(Method::POST, self.path, Some(&fields)).await;
@@ -47,34 +46,5 @@ impl TriggeredEvent {
         let body = format!("{:#}", result["event"]);
         by_run.insert(run_id.to_owned(), body.clone());
         Ok(body)
-    }
-}
-
-/// Rejects the fields that ask the mock for copies or for another order. The drill sends the event itself, so they would have no effect.
-fn check_is_sent_once(fields: &Value) -> Result<(), String> {
-    let asked = [
-        ("copies", !fields["copies"].is_null() && fields["copies"] != 1),
-        ("shuffle", fields["shuffle"] == true),
-    ];
-    match asked.iter().find(|(_, is_asked)| *is_asked) {
-        None => Ok(()),
-        Some((name, _)) => Err(format!(
-            "a drill repeats its event itself, so -d cannot have `{name}`; remove it, or use `ackdrop stripe trigger --{name}`"
-        )),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::check_is_sent_once;
-
-    #[test]
-    fn copies_and_another_order_are_rejected() {
-        let error = |fields| check_is_sent_once(&fields).unwrap_err();
-        assert!(error(json!({"copies": 5})).contains("-d cannot have `copies`"));
-        assert!(error(json!({"shuffle": true})).contains("-d cannot have `shuffle`"));
-        assert!(check_is_sent_once(&json!({"amount": 5, "copies": 1, "shuffle": false})).is_ok());
     }
 }

@@ -2,10 +2,11 @@
 
 use super::extended::one;
 use super::{baseline, expect, outcome, run};
+use crate::client::ToolArguments;
 use crate::drill::observed::{Run, TryReason};
 use crate::drill::outcome::{DrillOutcome, Exit};
 use crate::drill::report;
-use crate::drill::verdict::{Baseline, state};
+use crate::drill::verdict::{ArgumentChoice, Baseline, Trial, state};
 use crate::ledger::Outcome;
 use crate::ledger::summary::{Action, Transport};
 
@@ -78,6 +79,25 @@ fn work_of_only_the_first_event_is_inconclusive_unless_later_events_use_it() {
     decides(&bonus, "first-event-only", Exit::Inconclusive);
     let product = after(run(9).calls("POST shop/products", "product", &[]));
     decides(&product, "safe", Exit::Success);
+}
+
+#[test]
+fn work_that_needs_the_other_tool_arguments_is_inconclusive_if_that_run_succeeded() {
+    let trial = |arguments, run| Trial {
+        arguments,
+        run,
+        unseen: Vec::new(),
+    };
+    let usual = trial(ToolArguments::Required, run(1).sends_receipt());
+    for (other, check, exit) in [
+        (run(2).charges(), "other-arguments", Exit::Inconclusive),
+        (run(2).charges().exits_with_error(), "safe", Exit::Success),
+    ] {
+        let mut baseline = baseline(Run::sends_receipt);
+        let other = trial(ToolArguments::All, other);
+        baseline.argument_choice = Some(ArgumentChoice::between(&usual, &other, &[]));
+        decides(&outcome(baseline, safe_runs()), check, exit);
+    }
 }
 
 #[test]

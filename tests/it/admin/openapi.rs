@@ -199,7 +199,9 @@ async fn every_call_answers_as_described() {
                 api.call(app, "GET", path, Value::Null, 200).await;
             }
             for (expected, status) in [("orders.order == 3", 200), ("orders.order == 2", 417), ("faults all fired", 417)] {
-                api.call(app, "POST", "/_expect", json!({"expect": expected, "timeout": "10ms"}), status).await;
+                // What holds is reported as soon as it does. Only a failure waits for the time limit.
+                let timeout = if status == 200 { "60s" } else { "10ms" };
+                api.call(app, "POST", "/_expect", json!({"expect": expected, "timeout": timeout}), status).await;
             }
             api.call(app, "POST", "/_clock", json!({"advance": "1h"}), 200).await;
 

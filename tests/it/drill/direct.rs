@@ -77,7 +77,7 @@ async fn a_silent_call_is_blocked_too_and_the_report_says_that_it_cannot_be_seen
         .await
         .text();
     assert!(
-        text.starts_with('✓') && text.contains("blocked calls cannot be seen"),
+        text.starts_with('✓') && text.contains("not every attempt can be listed"),
         "{text}"
     );
     let worker = [
@@ -163,7 +163,7 @@ async fn other_ports_and_allowed_ones_stay_open() {
     );
     assert!(database.accept().is_ok());
     for (port, note) in [
-        ("2587", "closed, except 2587."),
+        ("2587", "blocked, except 2587"),
         ("all", "not blocked: every port is allowed"),
     ] {
         let found = report(&["1:no-answer"], &["--allow-port", port], &format!("{call}; {KEYED}")).await;

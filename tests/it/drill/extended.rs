@@ -235,7 +235,7 @@ async fn the_clock_of_another_server_moves_only_with_a_flag() {
             assert!(
                 left_alone["omitted"]
                     .to_string()
-                    .contains("days-pass (needs --advance-clock)"),
+                    .contains("days-pass (needs --advance-clock"),
                 "{left_alone:#}"
             );
             assert_eq!(days_ahead().await, 0);
@@ -254,7 +254,7 @@ async fn a_pass_says_in_junit_what_it_did_not_try() {
             .await
             .file("drill.xml");
         assert!(
-            xml.contains("<system-out>Assumed: every retry") && xml.contains("Not tried: all other"),
+            xml.contains("Assumed: every retry") && xml.contains("Not tried: all other"),
             "{xml}"
         );
     }

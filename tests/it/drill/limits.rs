@@ -57,11 +57,9 @@ async fn a_run_ends_at_its_timeout_and_a_hold_at_its_limit() {
         "{slow:#}"
     );
     let patient = report(&["1:hang"], &["--hold-limit", "200ms"], keyed).await;
-    assert_eq!(patient["verdict"], "safe");
+    assert_eq!(patient["decided_by"], "no-scenario");
     assert!(
-        patient["omitted"]
-            .to_string()
-            .contains("longer than --hold-limit 200ms"),
+        patient["omitted"].to_string().contains("raise --hold-limit"),
         "{patient:#}"
     );
 }

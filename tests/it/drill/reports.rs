@@ -31,7 +31,8 @@ async fn every_form_agrees_with_the_exit_code() {
             2,
             "?",
             "inconclusive",
-            r#"failures="0" errors="1" skipped="0""#,
+            // The scenario, and the last event without a fault.
+            r#"failures="0" errors="2" skipped="0""#,
             "inconclusive",
         ),
         (
@@ -227,8 +228,8 @@ async fn a_programs_own_text_stays_text_and_keeps_no_secret() {
             .next()
             .is_some_and(|number| ["1", "2"].contains(&number))
             .then(|| {
-                let count = line.trim_end_matches(|c: char| !c.is_ascii_digit());
-                unicode_width::UnicodeWidthStr::width(count)
+                let last_gap = line.rfind("  ").unwrap();
+                unicode_width::UnicodeWidthStr::width(&line[..last_gap])
             })
     };
     let columns: Vec<_> = text.lines().filter_map(column).collect();

@@ -421,7 +421,7 @@ async fn a_late_repeat_without_a_number_counts_for_the_last_run() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_message_that_only_the_first_event_leads_to_is_named_as_not_tried() {
+async fn a_message_that_only_the_first_event_leads_to_is_inconclusive() {
     with(
         |b| b,
         async |app: &App| {
@@ -437,8 +437,9 @@ async fn a_message_that_only_the_first_event_leads_to_is_named_as_not_tried() {
                 }
             });
             let found = drill(app, shop.await, &json!({"only": ["1:no-answer"]})).await;
-            let omitted = found["result"]["omitted"].to_string();
-            assert!(omitted.contains(r#"welcome\" (only the first event"#), "{found:#}");
+            assert_eq!(found["result"]["decided_by"], "first-event-only", "{found:#}");
+            let why = found["result"]["findings"][0]["why"].to_string();
+            assert!(why.contains("welcome"), "{found:#}");
         },
     )
     .await;

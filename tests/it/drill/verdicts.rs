@@ -248,7 +248,7 @@ async fn once_and_skip_leave_scenarios_out_and_say_so() {
     let found = report(&[], &["--once", "--skip", "twins", "--hold-limit", "100ms"], "charge").await;
     assert_eq!(found["verdict"], "safe", "{found:#}");
     let omitted = found["omitted"].to_string();
-    for name in ["twins (--skip)", "killed", "redelivered-later", "lease"] {
+    for name in ["twins (left out by --skip)", "killed", "redelivered-later", "lease"] {
         assert!(omitted.contains(name), "{omitted}");
     }
 }
