@@ -62,6 +62,11 @@ fn for_kind(outcome: &DrillOutcome, result: &ScenarioResult, doubt: &Doubt) -> A
             text.clone(),
             "Give the workflow what that node needs: pinned data, an event (-d), a test database (--credentials) or the file of its sub-workflow.",
         ),
+        Doubt::MarkIgnored(text) => advice(
+            "The next tick repeats work that was marked as done",
+            text.clone(),
+            "Write the mark to the record that was read, matched by its id, and skip marked records in the next tick.",
+        ),
         Doubt::Varies(text) => advice("The results vary", text.clone(), steady),
         Doubt::RunFailed(RunFailure::Timeout(limit)) => advice(
             "A run did not end",

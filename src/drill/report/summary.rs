@@ -147,6 +147,7 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
         (Some(Doubt::Unmodelled(_)), _) => "a call is not modelled",
         (Some(Doubt::NoMatch(_)), _) => "an update matches nothing",
         (Some(Doubt::Replaced(_)), _) => "depends on a replaced node",
+        (Some(Doubt::MarkIgnored(_)), _) => "the next tick repeats it",
         (Some(Doubt::OtherContent(_)), _) => "a retry or an alert",
         (Some(Doubt::Stopped), _) => "stopped",
         (Some(Doubt::RepeatedNotice(_)), _) => "one decline, two equal messages",

@@ -154,7 +154,7 @@ fn final_doubt(options: &DrillOptions, outcome: &DrillOutcome, rejections: &Reje
         outcome.doubt.clone(),
         rejected.map(Doubt::Rejected),
         is_stopped.then_some(Doubt::Stopped),
-        outcome.target_summary.doubt.clone().map(Doubt::Replaced),
+        outcome.target_summary.doubt.clone(),
     ];
     doubts.into_iter().flatten().next()
 }

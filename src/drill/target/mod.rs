@@ -21,6 +21,7 @@ pub(crate) use self::url::{EventRequest, UrlTarget};
 pub(crate) use self::worker::{StartedWorker, WorkerCommands};
 use super::error::DrillError;
 use super::observed::{CallOrigin, NodeAdvice, Repeat, Request, TriggerEnd, TryReason};
+use super::verdict::Doubt;
 
 /// Something that handles an event. The methods with a default are for a target that the drill hosts.
 pub(crate) trait Target: Debug + Send + Sync {
@@ -108,7 +109,7 @@ pub(crate) struct TargetSummary {
     /// Why it fails in production even without a fault.
     pub(crate) defect: Option<String>,
     /// Why a drill without a duplicate says nothing about production.
-    pub(crate) doubt: Option<String>,
+    pub(crate) doubt: Option<Doubt>,
     /// Further remarks, each with its label.
     pub(crate) remarks: Vec<(&'static str, String)>,
     /// Whether a sweeper has had a job, even if it wrote nothing.

@@ -20,7 +20,7 @@ use crate::drill::plan::Plan;
 use crate::drill::report;
 use crate::drill::runner::preparation::{assumptions, complete_baseline};
 use crate::drill::target::{CommandTarget, Target};
-use crate::drill::verdict::{Baseline, Doubt, ScenarioResult};
+use crate::drill::verdict::{Baseline, ScenarioResult};
 
 /// Returns a path in the repository.
 pub(crate) fn repository(path: &str) -> PathBuf {
@@ -107,12 +107,7 @@ pub(crate) fn replay(
     outcome.judge_again(|_| {});
     let closing_doubt = outcome.conclude();
     outcome.target_summary = options.target.summary();
-    outcome.doubt = outcome
-        .target_summary
-        .doubt
-        .clone()
-        .map(Doubt::Replaced)
-        .or(closing_doubt);
+    outcome.doubt = outcome.target_summary.doubt.clone().or(closing_doubt);
     outcome.judge_again(|_| {});
     mark_accepted(&mut outcome);
     collect_advice(&mut outcome, &*options.target);

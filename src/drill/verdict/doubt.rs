@@ -42,6 +42,8 @@ pub(crate) enum Doubt {
     Rejected(String),
     /// The verdict depends on a node that did not run as the file has it.
     Replaced(String),
+    /// The next tick of a schedule repeats work that the workflow has tried to mark as done.
+    MarkIgnored(String),
     /// These calls would have bypassed ackdrop.
     Blocked(Vec<BlockedCall>),
     /// The drill was stopped while it still watched or confirmed.

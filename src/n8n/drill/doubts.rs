@@ -7,6 +7,7 @@ use time::OffsetDateTime;
 use super::analysis::WorkflowAnalysis;
 use super::attribution::BundleNode;
 use crate::drill::observed::ReplacedGuard;
+use crate::drill::verdict::Doubt;
 use crate::drill::wording::in_quotes;
 use crate::n8n::analysis::{has_opaque_condition, uses_server};
 use crate::n8n::model::{
@@ -75,14 +76,15 @@ impl WorkflowAnalysis {
     }
 
     /// Returns why a drill without a duplicate says nothing about the file: a guard, read or write was replaced, or never ran.
-    pub(crate) fn doubt(&self) -> Option<String> {
+    pub(crate) fn doubt(&self) -> Option<Doubt> {
         if let Some((_, change)) = self.changes().find(|(at, change)| self.may_hide_duplicate(*at, change)) {
-            return Some(format!("{change}."));
+            return Some(Doubt::Replaced(format!("{change}.")));
         }
-        self.waiting_execution()
-            .or_else(|| self.unknown_list())
-            .or_else(|| self.idle_mark())
-            .or_else(|| self.idle_resend())
+        let not_run = self.waiting_execution().or_else(|| self.unknown_list());
+        not_run
+            .map(Doubt::Replaced)
+            .or_else(|| self.idle_mark().map(Doubt::MarkIgnored))
+            .or_else(|| self.idle_resend().map(Doubt::Replaced))
     }
 
     fn may_hide_duplicate(&self, at: usize, change: &Change) -> bool {
