@@ -318,7 +318,7 @@ def test_drills_report_blocked_calls():
     case("a duplicate still wins, and the text names the call", code == 1 and "api.shop.example:443" in text, code, text)
     silent = f"env -i {shlex.join([*NODE, 'https'])} >/dev/null; {routed}"
     code, text = drill(["sh", "-c", silent], "--once", form=())
-    case("the report says that other blocked calls cannot be seen", "cannot be seen" in " ".join(text.split()), code, text)
+    case("the report says that other blocked calls cannot be seen", "not every attempt" in " ".join(text.split()), code, text)
 
 
 def test_a_restarted_worker_is_confined():
