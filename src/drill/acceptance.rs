@@ -1,4 +1,4 @@
-//! What the user accepts: a duplicate's name, with optional limits, as in `stripe-charge:retry+no-key,max=2,amount=900`.
+//! What the user accepts: a duplicate's name, with optional limits, as in `stripe-charge:retry+no-key,max=2,amount=900usd`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -50,14 +50,16 @@ pub(crate) struct Occurrence {
     pub(crate) count: usize,
     /// The amount, if it is a payment.
     pub(crate) amount: Option<String>,
-    /// Whether that is another amount than the call pays without a fault.
+    /// Whether that is another amount than the first copy has.
     pub(crate) is_other_payment: bool,
 }
 
 impl AcceptEntry {
     pub(crate) fn covers(&self, occurrence: &Occurrence) -> bool {
-        let is_same_payment = match self.amount {
-            Some(_) => self.amount == occurrence.amount,
+        let is_same_payment = match &self.amount {
+            // A typed entry may leave out the currency.
+            Some(wanted) => (occurrence.amount.iter())
+                .any(|own| own == wanted || own.trim_end_matches(char::is_alphabetic) == wanted),
             None => !occurrence.is_other_payment,
         };
         self.name == occurrence.name && is_same_payment && self.max.is_none_or(|max| occurrence.count <= max)

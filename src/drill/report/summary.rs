@@ -117,7 +117,9 @@ pub(super) fn acceptances(outcome: &DrillOutcome, finding: &Finding) -> Vec<Stri
             .filter(|(entry, _)| entry.name == occurrence.name)
         {
             lines.push(match reason.as_str() {
-                _ if finding.verdict != Verdict::Accepted => format!("This goes beyond the accepted {entry}"),
+                _ if finding.verdict != Verdict::Accepted => {
+                    format!("Its count or amount goes beyond the accepted {entry}")
+                }
                 _ if !entry.covers(occurrence) => continue,
                 "" => format!("Accepted as {entry}"),
                 reason => format!("Accepted as {entry}: {}", printable(reason)),

@@ -42,6 +42,8 @@ impl Table {
             has(|cell| cell.verdict == Verdict::Review).then(|| "* a person takes over".to_owned()),
             other_call.map(|call| format!("[{0}] the failure was in call {0}", call + 1)),
             has(|cell| cell.words() == NOT_DUE).then(|| format!("{NOT_DUE}: refused, or not needed")),
+            has(|cell| cell.verdict == Verdict::Safe && cell.count > 1)
+                .then(|| "a repeat without ✗ is no duplicate".to_owned()),
             cells().any(Option::is_none).then(|| format!("{NOT_TRIED} not tried")),
         ];
         parts.into_iter().flatten().collect::<Vec<_>>().join("   ")

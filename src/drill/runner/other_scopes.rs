@@ -31,7 +31,7 @@ pub(super) async fn own_writes(session: &Session<'_>) -> Result<Vec<Effect>, Cli
     let (mut own, unmarked): (Vec<_>, Vec<_>) = writes
         .into_iter()
         .partition(|request| options.is_private || run_of(request).is_some());
-    let mut suspects = in_most_runs(unmarked, runs.len());
+    let mut suspects = likely_own(unmarked, runs.len());
     if !suspects.is_empty() {
         // Another client goes on while the drill pauses.
         options.stop.run_until_cancelled(sleep(options.quiet)).await;
@@ -63,16 +63,18 @@ pub(super) async fn explain(session: &Session<'_>, error: DrillError) -> DrillEr
     }
 }
 
-/// Returns one request of each shape that names no scope, and came at least once for every second run.
-fn in_most_runs(requests: Vec<Arc<Request>>, runs: usize) -> BTreeMap<Shape, Arc<Request>> {
+/// Returns one request of each shape that names no scope, and came for every second run or twice with equal content.
+fn likely_own(requests: Vec<Arc<Request>>, runs: usize) -> BTreeMap<Shape, Arc<Request>> {
     let mut by_shape: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for request in requests.into_iter().filter(|request| request.scope == DEFAULT_SCOPE) {
         by_shape.entry(request_shape(&request, "")).or_default().push(request);
     }
-    let frequent = by_shape
-        .into_iter()
-        .filter(|(_, all)| all.len() >= runs.div_ceil(2).max(2));
-    frequent.map(|(shape, mut all)| (shape, all.swap_remove(0))).collect()
+    by_shape.retain(|_, all| {
+        let contents: BTreeSet<_> = all.iter().map(|request| &request.summary.fields).collect();
+        all.len() >= runs.div_ceil(2).max(2) || contents.len() < all.len()
+    });
+    let groups = by_shape.into_iter();
+    groups.map(|(shape, mut all)| (shape, all.swap_remove(0))).collect()
 }
 
 /// Returns the writes in other scopes after a revision of the journal, and the latest revision.

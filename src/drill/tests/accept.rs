@@ -353,3 +353,35 @@ fn the_limits_of_an_entry_are_checked() {
         assert!(error.contains("max=COUNT"), "{limits}: {error}");
     }
 }
+
+#[test]
+fn a_price_that_differs_between_events_is_no_other_payment() {
+    let pays = |run: Run, amount: &str, currency: &str| {
+        let title = Some(amount.to_owned());
+        run.calls(
+            "POST shop/charges",
+            "charge",
+            &[("order", "{run}"), ("currency", currency)],
+        )
+        .change_last(|request| request.summary.changes[0].title = title)
+    };
+    let drill = |amount: &str, second_currency: &str| {
+        let baseline = Baseline::new(pays(run(1), "500", "usd"), &pays(run(2), "500", "usd"), &[]);
+        let lost = pays(run(3), amount, "usd").loses_response();
+        outcome(baseline, vec![("1:no-answer", pays(lost, amount, second_currency))])
+    };
+    let exit = |entry: &str, drill| accepting(&[entry], [drill]).exit();
+    assert_eq!(exit("shop-charge:retry", drill("900", "usd")), Exit::Success);
+    assert_eq!(
+        written_entries("", drill("900", "usd")),
+        ["shop-charge:retry,max=2,amount=varies"]
+    );
+    assert_eq!(
+        written_entries("", drill("500", "usd")),
+        ["shop-charge:retry,max=2,amount=500usd"]
+    );
+    assert_eq!(exit("shop-charge:retry,amount=500", drill("500", "usd")), Exit::Success);
+    for entry in ["shop-charge:retry", "shop-charge:retry,amount=500usd"] {
+        assert_eq!(exit(entry, drill("500", "gbp")), Exit::Failure, "{entry}");
+    }
+}

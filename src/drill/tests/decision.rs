@@ -79,6 +79,12 @@ fn work_of_only_the_first_event_is_inconclusive_unless_later_events_use_it() {
     decides(&bonus, "first-event-only", Exit::Inconclusive);
     let product = after(run(9).calls("POST shop/products", "product", &[]));
     decides(&product, "safe", Exit::Success);
+    let part = run(8).calls("POST shop/parts", "part", &[]);
+    let mut with_part = run(9).calls("POST shop/products", "product", &[("part", "part_000000000801")]);
+    with_part.requests.splice(0..0, part.requests);
+    decides(&after(with_part), "safe", Exit::Success);
+    let product = |run: Run| run.calls("POST shop/products", "product", &[]);
+    decides(&after(product(product(run(9)))), "first-event-only", Exit::Inconclusive);
 }
 
 #[test]
@@ -138,6 +144,8 @@ fn an_equal_email_twice_after_one_decline_needs_a_declaration() {
     let replayed = job(declined.starts(TryReason::AfterSuccess)).without_effect(Outcome::Replayed);
     expect(&judged(replayed.clone(), &[]), "safe", &[]);
     let twice = || tells(replayed.clone());
+    let with_new_link = twice().change_last(|request| request.summary.changes[0].content = None);
+    expect(&judged(with_new_link, &[]), "inconclusive", &[]);
     expect(&judged(twice(), &[]), "inconclusive", &["alert=MAIL ann@example.com"]);
     expect(&judged(twice(), &["alert=MAIL ann@*"]), "safe", &[]);
     expect(&judged(twice(), &["retry=MAIL ann@*"]), "duplicate", &[]);
@@ -184,4 +192,13 @@ fn the_advice_for_a_claim_names_the_order_or_payment_and_not_the_event() {
     let mut drill = one(Run::sends_receipt, "redelivered-later", again);
     "event".clone_into(&mut drill.event);
     expect(&drill, "duplicate", &["made from the order or payment"]);
+}
+
+#[test]
+fn a_message_that_each_delivery_sends_without_any_failure_is_no_alert() {
+    let gift = |run: Run| run.mails("ann@example.com", "A gift for {run}");
+    let again = |first: Run| gift(first.starts(TryReason::AfterSuccess));
+    let judged = |run| one(Run::sends_receipt, "redelivered-later", run);
+    expect(&judged(again(run(3).sends_receipt())), "safe", &[]);
+    expect(&judged(again(gift(run(3).sends_receipt()))), "duplicate", &[]);
 }

@@ -3,6 +3,7 @@
 use super::Judgement;
 use super::baseline::Baseline;
 use super::doubt::Doubt;
+use super::signature::masked;
 use super::state::Effect;
 use crate::drill::assumption::{Assumed, is_assumed};
 use crate::drill::observed::Run;
@@ -39,6 +40,8 @@ impl Judgement {
                 Category::Money => self.duplicates.iter().map(|duplicate| duplicate.count - 1).sum(),
                 Category::Record if run.second_faults.contains(&one.request.id) => 1,
                 _ if is_resent_to_customer(one, &found) => 1,
+                // Without a fault, only a repeated delivery gives a reason for an alert.
+                _ if run.touched.is_empty() && run.failed.is_empty() => run.tries.len().saturating_sub(1),
                 _ => run.tries.len().max(run.failures().count()),
             };
             (found.len() > allowed.max(1)).then_some(found)
@@ -64,9 +67,13 @@ impl Judgement {
             .cloned()
             .collect();
         for (at, notice) in notices.iter().enumerate() {
-            let copies: Vec<_> = notices.iter().filter(|other| other.equals(notice)).cloned().collect();
-            let is_judged = notices[..at].iter().any(|earlier| earlier.equals(notice))
-                || self.duplicates.iter().any(|known| known.first.equals(notice));
+            let copies: Vec<_> = notices
+                .iter()
+                .filter(|other| is_same_notice(other, notice))
+                .cloned()
+                .collect();
+            let is_judged = notices[..at].iter().any(|earlier| is_same_notice(earlier, notice))
+                || self.duplicates.iter().any(|known| is_same_notice(&known.first, notice));
             let endpoint = &notice.request.summary.endpoint;
             if copies.len() < 2 || is_judged || is_assumed(&baseline.assumptions, Assumed::Alert, endpoint) {
                 continue;
@@ -86,4 +93,10 @@ fn is_to_person(effect: &Effect) -> bool {
     effect.change.category == Category::Message
         && effect.adds_up()
         && (effect.class == "email" || fields.any(|name| name.eq_ignore_ascii_case("to")))
+}
+
+/// Returns whether two messages have one recipient and one subject. A new link or time makes no new message.
+fn is_same_notice(one: &Effect, other: &Effect) -> bool {
+    let subject = |effect: &Effect| effect.change.title.as_deref().map(masked);
+    one.equals(other) || (one.target == other.target && subject(one).is_some() && subject(one) == subject(other))
 }

@@ -74,6 +74,9 @@ async fn an_email_outside_the_scope_is_inconclusive_with_or_without_the_runs_num
                 let shared = report(&["no-answer"], &flags, &script(subject)).await;
                 assert_eq!(shared["decided_by"], "outside-scope", "{subject}: {shared:#}");
             }
+            let in_recovery = format!(r#"{EMAIL}charge -H "Idempotency-Key: $0" || {{ email Sorry; email Sorry; }}"#);
+            let rare = report(&["no-answer", "redelivered-later", "twins"], &flags, &in_recovery).await;
+            assert_eq!(rare["decided_by"], "outside-scope", "{rare:#}");
             let only_email = drill(&flags, &format!("{EMAIL}email Receipt-$0")).await.output;
             let error = String::from_utf8_lossy(&only_email.stderr);
             assert!(error.contains("Outside the drill's scope"), "{error}");

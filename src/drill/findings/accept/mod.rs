@@ -6,9 +6,9 @@
 pub(crate) mod file;
 pub(crate) mod name;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use self::name::{CallNames, amount, cause_name};
+use self::name::{CallNames, cause_name};
 use crate::drill::acceptance::{AcceptEntry, NOT_REVIEWED, Occurrence, amount_text};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::verdict::{Duplicate, Effect, ScenarioResult};
@@ -20,10 +20,12 @@ const VARYING_AMOUNT: &str = "varies";
 
 /// Describes each duplicate of a final outcome, and marks it as accepted if the entries of `outcome.accepted` cover all of it.
 pub(crate) fn mark_accepted(outcome: &mut DrillOutcome) {
-    let calls = CallNames::of(outcome);
+    let (calls, varying) = (CallNames::of(outcome), varying_payments(outcome));
     let duplicates_of = |result: &ScenarioResult| -> Vec<Duplicate> {
         let duplicates = result.judgement.duplicates.iter();
-        duplicates.map(|one| marked(outcome, &calls, result, one)).collect()
+        duplicates
+            .map(|one| marked(outcome, &calls, &varying, result, one))
+            .collect()
     };
     let all: Vec<_> = outcome.results.iter().map(duplicates_of).collect();
     for (result, duplicates) in outcome.results.iter_mut().zip(all) {
@@ -87,24 +89,33 @@ fn occurrences(outcome: &DrillOutcome) -> impl Iterator<Item = &Occurrence> {
 }
 
 /// Returns the duplicate with its occurrences. If one is not accepted, the two copies that show it stand for the duplicate.
-fn marked(outcome: &DrillOutcome, calls: &CallNames, result: &ScenarioResult, duplicate: &Duplicate) -> Duplicate {
+fn marked(
+    outcome: &DrillOutcome,
+    calls: &CallNames,
+    varying: &BTreeSet<usize>,
+    result: &ScenarioResult,
+    duplicate: &Duplicate,
+) -> Duplicate {
     if !duplicate.occurrences.is_empty() {
         return duplicate.clone();
     }
     let call = calls.name(outcome, duplicate);
     let repeats = repeats(result, duplicate);
-    let occurrence = |repeat: &Duplicate| {
-        let other_payment = other_payment(outcome, duplicate, repeat);
-        Occurrence {
+    // A refund has no call of its own, and follows the amount of a payment.
+    let varies = duplicate
+        .call
+        .map_or(!varying.is_empty(), |call| varying.contains(&call));
+    let usual_amount = amount_of(&duplicate.first).map(|own| if varies { VARYING_AMOUNT.to_owned() } else { own });
+    let mut occurrences = Vec::new();
+    for repeat in &repeats {
+        let other_payment = other_payment(&duplicate.first, &repeat.repeat);
+        occurrences.push(Occurrence {
             name: format!("{call}:{}", cause_name(outcome, result, repeat)),
             count: duplicate.count,
-            amount: other_payment
-                .or_else(|| usual_amount(outcome, duplicate))
-                .map(amount_text),
             is_other_payment: other_payment.is_some(),
-        }
-    };
-    let occurrences: Vec<_> = repeats.iter().map(occurrence).collect();
+            amount: other_payment.or_else(|| usual_amount.clone()),
+        });
+    }
     let new = occurrences.iter().position(|one| !is_covered(outcome, one));
     Duplicate {
         is_accepted: new.is_none(),
@@ -113,34 +124,35 @@ fn marked(outcome: &DrillOutcome, calls: &CallNames, result: &ScenarioResult, du
     }
 }
 
-/// Returns the amount that a duplicated payment has in every drill.
-fn usual_amount<'o>(outcome: &'o DrillOutcome, duplicate: &'o Duplicate) -> Option<&'o str> {
-    let (baseline, own) = (&outcome.baseline, amount_of(&duplicate.first)?);
-    let varies = |call: &usize| amount_of(baseline.main_effect(*call)).is_some() && amount(baseline, *call).is_none();
-    match duplicate.call {
-        Some(call) if varies(&call) => Some(VARYING_AMOUNT),
-        Some(call) => amount(baseline, call).or(Some(own)),
-        // A refund follows the amount of its payment.
-        None if (0..baseline.calls.len()).any(|call| varies(&call)) => Some(VARYING_AMOUNT),
-        None => Some(own),
-    }
+/// Returns the payments of the baseline whose amount differs between events. Its two runs may agree by chance, so duplicates count too.
+fn varying_payments(outcome: &DrillOutcome) -> BTreeSet<usize> {
+    let baseline = &outcome.baseline;
+    let twins = baseline
+        .calls
+        .iter()
+        .map(|call| &baseline.expected[call.main].twin)
+        .enumerate();
+    let firsts = outcome.duplicates().filter_map(|one| Some((one.call?, &one.first)));
+    let all = twins.chain(firsts);
+    all.filter(|(call, copy)| other_payment(baseline.main_effect(*call), copy).is_some())
+        .map(|(call, _)| call)
+        .collect()
 }
 
-/// Returns the amount of a copy that counts as a repeat of a payment, but pays another sum than that one.
-fn other_payment<'o>(outcome: &DrillOutcome, duplicate: &Duplicate, repeat: &'o Duplicate) -> Option<&'o str> {
-    let call = duplicate.call.filter(|call| amount(&outcome.baseline, *call).is_some());
-    let usual = call.map_or(&duplicate.first, |call| outcome.baseline.main_effect(call));
-    let usual_amount = amount_of(usual)?;
-    // A second provider may write the same sum in another unit.
-    let comparable = [&repeat.repeat, &repeat.first]
-        .into_iter()
-        .filter(|copy| copy.request.provider == usual.request.provider);
-    comparable.filter_map(amount_of).find(|own| *own != usual_amount)
+/// Returns the amount of a copy if it is not that of the first payment. A second provider may write the same sum in another unit.
+fn other_payment(first: &Effect, copy: &Effect) -> Option<String> {
+    let first_amount = amount_of(first).filter(|_| first.request.provider == copy.request.provider)?;
+    amount_of(copy).filter(|amount| *amount != first_amount)
 }
 
-fn amount_of(effect: &Effect) -> Option<&str> {
+/// Returns a payment's amount with its currency, as an entry has it: `900usd`.
+fn amount_of(effect: &Effect) -> Option<String> {
     let title = effect.change.title.as_deref().filter(|title| !title.is_empty());
-    title.filter(|_| effect.change.category == Category::Money)
+    let number = title.filter(|_| effect.change.category == Category::Money)?;
+    let mut fields = effect.request.summary.fields.iter();
+    let currency = fields.find(|(name, _)| name.to_lowercase().contains("currency"));
+    let currency = currency.map(|(_, code)| code.to_lowercase()).unwrap_or_default();
+    Some(amount_text(&format!("{number}{currency}")))
 }
 
 /// Returns each repeat as a duplicate of its own, because a third copy can have another cause than the second.

@@ -135,7 +135,7 @@ fn detail(baseline: &Baseline, call: usize, namesakes: &[usize]) -> String {
 }
 
 /// Returns the amount of a payment, if it is the same in each run.
-pub(super) fn amount(baseline: &Baseline, call: usize) -> Option<&str> {
+fn amount(baseline: &Baseline, call: usize) -> Option<&str> {
     let expected = &baseline.expected[baseline.calls[call].main];
     let (own, twin) = (&expected.effect.change, &expected.twin.change);
     own.title
