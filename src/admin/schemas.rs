@@ -174,18 +174,19 @@ pub(super) const DRILL: Type = object!("Drill" {
         remarks: List(&object! { label: Text, text: Text }),
         findings: List(&object! {
             verdict: VERDICT, category: Text, calls: List(&Count), title: Text, why: Text, fix: Text, assume: OrNull(&Text),
-            scenarios: TEXTS, repeat: Text, history: TEXTS, names: TEXTS, accepted: Flag,
+            scenarios: TEXTS, repeat: Text, history: TEXTS, names: TEXTS, accept: TEXTS, accepted: Flag,
         }),
         table: object! {
             columns: TEXTS,
             rows: List(&object! {
-                number: Text, name: Text, cells: List(&OrNull(&object! { count: Count, verdict: VERDICT, mark: Text, scenario: Text })),
+                number: Text, name: Text,
+                cells: List(&OrNull(&object! { count: Count, verdict: VERDICT, mark: Text, words: Text, detail: Text, scenario: Text })),
             }),
         },
         direct_connections: object! {
             blocked_ports: List(&Count), blocked: List(&object! { host: Text, port: Count, count: Count }), note: Text,
         },
-        verdict_without_accepted: VERDICT, accepted: TEXTS, accepted_not_found: TEXTS,
+        verdict_without_accepted: VERDICT, accepted: TEXTS, accepted_not_found: TEXTS, decided_by: Text, caveat: OrNull(&Text),
         error: Optional(&Text), sentence: Text, too_often: TEXTS, not_tried: TEXTS, failed: Count, others: Count, date: Text,
         calls: List(&object! { call: Count, operation: Text, name: Text, normal: Count, endpoint: Text }),
         reads: List(&object! { read: Count, name: Text }), warnings: Optional(&List(&object! { text: Text, scenarios: TEXTS })),

@@ -37,10 +37,11 @@ const DEMO_HOLD_LIMIT: Duration = Duration::from_secs(1);
 
 impl Drill {
     pub(super) async fn run(self, console: &mut Console<'_>) -> Result<CommandOutcome, CommandError> {
+        // Boxed, because these futures are large, and every command's future would be as large with them.
         if let Some(fix) = &self.fix {
-            return fix.run(&self, console).await;
+            return Box::pin(fix.run(&self, console)).await;
         }
-        let result = self.run_all(console).await;
+        let result = Box::pin(self.run_all(console)).await;
         self.conclude(result, console)
     }
 
