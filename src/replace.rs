@@ -20,7 +20,7 @@ pub(crate) fn file(path: &Path, content: &[u8]) -> io::Result<()> {
     replace(path, content, None)
 }
 
-/// Does what [`file`] does, but a new file gets these permissions, whatever the umask is.
+/// Does what [`file()`] does, but a new file gets these permissions, whatever the umask is.
 pub(crate) fn file_with_mode(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     replace(path, content, Some(mode))
 }

@@ -54,7 +54,7 @@ fn render(outcome: &DrillOutcome, color: bool, has_all_names: bool) -> String {
         let entries = entries_to_accept(outcome, &finding);
         if let [first, more @ ..] = &entries[..] {
             let shown = match more.len() {
-                more @ 1.. if !has_all_names => format!("{first} and {more} more (see --write-accept-file)"),
+                more @ 1.. if !has_all_names => format!("{first} and {more} more (--write-accept-file)"),
                 _ => entries.join(" \\\n    --accept "),
             };
             let _ = writeln!(out, "  To accept it: --accept {shown}");
