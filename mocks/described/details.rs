@@ -20,7 +20,7 @@ impl DescribedProvider {
             key_header: self.key_settings(call).and_then(KeySettings::header_name),
             key_life: self.key_settings(call).map(KeySettings::life),
             can_decline: route.is_some_and(|route| route.decline.is_some()),
-            decline_field: route.and_then(|route| route.decline_field.clone()),
+            decline_field: route.and_then(|route| Some(route.decline_field.as_ref()?.0.clone())),
             service: description.title.clone(),
             advice: route.and_then(|route| route.advice.clone()),
             is_removal: route

@@ -69,8 +69,8 @@ pub(super) struct Route {
     pub(super) refusal: Option<Answer>,
     /// The response to a payment that is declined.
     pub(super) decline: Option<Answer>,
-    /// The field and the value that tell that response from a success, if its status does not.
-    pub(super) decline_field: Option<[String; 2]>,
+    /// What tells a decline from a success, if its status does not.
+    pub(super) decline_field: Option<DeclineField>,
     pub(super) not_found: Option<Answer>,
 
     pub(super) collection: Option<Spanned<String>>,
@@ -108,6 +108,24 @@ pub(super) struct Rejection {
     pub(super) status: Option<Status>,
     pub(super) code: Option<toml::Value>,
     pub(super) message: Option<String>,
+}
+
+/// A path with dots into a response, followed by the values there that mean a decline.
+#[derive(Debug, Deserialize)]
+#[serde(try_from = "Vec<String>")]
+pub(super) struct DeclineField(pub(super) Vec<String>);
+
+impl TryFrom<Vec<String>> for DeclineField {
+    type Error = &'static str;
+
+    fn try_from(entries: Vec<String>) -> Result<Self, &'static str> {
+        match entries.len() {
+            0 | 1 => {
+                Err("`decline_field` needs a path and at least one value, such as [\"payment.status\", \"FAILED\"]")
+            }
+            _ => Ok(Self(entries)),
+        }
+    }
 }
 
 /// Where a request has one element for each thing to make.

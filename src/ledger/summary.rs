@@ -42,9 +42,9 @@ pub(crate) struct Summary {
     /// Whether the provider describes how it declines this request.
     #[serde(default)]
     pub(crate) can_decline: bool,
-    /// The field and the value that tell such a response from a success, if its status does not.
+    /// What tells a decline from a success, if its status does not: a path with dots, then the values there that mean a decline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) decline_field: Option<[String; 2]>,
+    pub(crate) decline_field: Option<Vec<String>>,
     /// Whether the provider does work of its own when time passes, such as collecting an invoice.
     #[serde(default)]
     pub(crate) has_later_work: bool,
@@ -191,7 +191,7 @@ pub struct RequestDetails {
     pub(crate) key_life: Option<time::Duration>,
     pub(crate) key_mismatch: AtomicBool,
     pub(crate) can_decline: bool,
-    pub(crate) decline_field: Option<[String; 2]>,
+    pub(crate) decline_field: Option<Vec<String>>,
     pub(crate) has_later_work: bool,
     pub(crate) cancels: OnceLock<Vec<String>>,
     pub(crate) advice: Option<String>,

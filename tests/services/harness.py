@@ -2,6 +2,8 @@
 
 import contextlib
 import http.client
+import time
+from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote, urlencode, urlsplit
 
 from messages import DELETE, GET, PATCH, POST, PUT, Response
@@ -67,8 +69,8 @@ class Mock:
         """Stores an object at `collection/id` without counting it."""
         self.admin("PUT", f"/_objects/{self.provider}/{quote(path)}", fields)
 
-    def advance(self, time):
-        self.admin("POST", "/_clock", {"advance": time})
+    def advance(self, duration):
+        self.admin("POST", "/_clock", {"advance": duration})
 
     def fault(self, mode="drop-after-commit", **rule):
         self.server.admin("POST", "/_faults", {"mode": mode, "provider": self.provider, "scope": self.scope, "on": 1} | rule)
@@ -81,6 +83,17 @@ class Mock:
         except ConnectionError:
             return
         raise AssertionError(f"the response was not lost: {response}")
+
+    def decline(self, request, status):
+        """Sends a payment that the provider declines."""
+        self.fault("hold-before-commit")
+        with ThreadPoolExecutor() as pool:
+            sent = pool.submit(self.call, request, status)
+            while not (holds := self.admin("GET", "/_holds")["holds"]):
+                assert not sent.done(), f"it was not held: {sent.result()}"
+                time.sleep(0.01)
+            self.server.admin("POST", f"/_holds/{holds[0]['id']}/release", {"then": "decline"})
+            return sent.result()
 
     def settle(self):
         """A client can have its response before the attempt has ended."""

@@ -326,6 +326,8 @@ async fn a_wrong_collection_is_an_error_with_line_and_reason() {
             4,
             "no table `keys.refunds`; there are: none",
         ),
+        ("decline_field = []".to_owned(), 6, "a path and at least one value"),
+        ("decline_field = ['a']".to_owned(), 6, "a path and at least one value"),
         ("each = 'items'".to_owned(), 6, "no place in a body"),
         (
             "like = 'y'".to_owned(),

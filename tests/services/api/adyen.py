@@ -43,5 +43,12 @@ def test_a_key_has_at_most_64_characters(mock):
     mock.expect({"payment": 1})
 
 
+def test_a_decline_has_a_success_status_and_is_told_by_its_result_code(mock):
+    same(mock.decline(payment(key="k"), 200)["resultCode"], "Refused")
+    same(mock.last()["summary"]["decline_field"], ["resultCode", "Refused", "Error", "Cancelled"])
+    same(mock.call(payment(key="k"))["resultCode"], "Refused")
+    mock.expect({}, replayed=1)
+
+
 def test_a_refund_is_marked(mock):
     mock.marked(POST(f"{LIVE}/PSP1/refunds", {"merchantAccount": "Shop", "amount": {"currency": "EUR", "value": 1}}))
