@@ -23,12 +23,18 @@ impl DescribedProvider {
     /// # Errors
     ///
     /// Fails if a template cannot be used for this request.
-    pub(super) fn answer(&self, tx: &mut Tx<'_>, request: &HttpRequest, call: &DescribedCall) -> Result<Reply, String> {
+    pub(super) fn answer(
+        &self,
+        tx: &mut Tx<'_>,
+        request: &HttpRequest,
+        call: &DescribedCall,
+        values: &Value,
+    ) -> Result<Reply, String> {
         if call.look_up == Some(LookUp::Token) {
             let token = json!({"access_token": "ackdrop", "token_type": "Bearer", "expires_in": 3600});
             return Ok(Reply::new(200, token.to_string()).header("content-type", "application/json"));
         }
-        let values = context! { ..clock(tx.now()), ..call.values.clone() };
+        let values = context! { ..clock(tx.now()), ..values.clone() };
         let Some(route) = self.route_of(call) else {
             return self.answer_unknown(tx, request, call, &values);
         };
@@ -223,7 +229,8 @@ impl DescribedProvider {
 pub(super) fn respond(tx: &mut Tx<'_>, route: &Route, values: &Value) -> Result<Reply, String> {
     mark_unmodelled(tx, route, values);
     let response = route.response(values);
-    if response.status() >= 400 && !std::ptr::eq(response, &route.answer) {
+    let is_conditional = route.responses.iter().any(|one| std::ptr::eq(response, &one.answer));
+    if response.status() >= 400 && is_conditional {
         tx.discard();
     }
     response.try_reply(values)

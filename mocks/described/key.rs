@@ -77,6 +77,8 @@ pub(super) enum KeptAnswers {
     /// Those with a status below 300.
     #[default]
     Successes,
+    /// Those too that have the status of the route's decline.
+    Declines,
     /// All.
     All,
 }

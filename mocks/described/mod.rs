@@ -37,7 +37,7 @@ mod word;
 use std::sync::{Arc, LazyLock};
 
 use http::Method;
-use minijinja::context;
+use minijinja::{Value, context};
 
 use crate::attempt::{
     HttpProvider, HttpRequest, Identification, InjectedRefusal, KeyConflict, Operation, OperationKind, Provider,
@@ -96,6 +96,19 @@ impl DescribedProvider {
         Some(self.description.key_of(self.route_of(call))?.0)
     }
 
+    /// Handles a call within the limits of one request.
+    fn run(&self, tx: &mut Tx<'_>, request: &HttpRequest, call: &DescribedCall, values: &Value) -> Reply {
+        if let Some(why) = &call.exceeded_limit {
+            return answer::failure(why);
+        }
+        let (reply, exceeded) = sandbox::as_one_request(|| self.answer(tx, request, call, values));
+        exceeded.map_or(reply, Err).unwrap_or_else(|why| {
+            // What has no answer has no effect either.
+            tx.discard();
+            answer::failure(&why)
+        })
+    }
+
     fn identify_call(&self, request: &HttpRequest) -> Identification<DescribedCall> {
         let body = body::read(request);
         let (call, emails) = self.read(request, &body);
@@ -145,15 +158,7 @@ impl Provider for DescribedProvider {
     }
 
     fn handle(&self, tx: &mut Tx<'_>, request: &HttpRequest, call: &DescribedCall) -> Reply {
-        if let Some(why) = &call.exceeded_limit {
-            return answer::failure(why);
-        }
-        let (reply, exceeded) = sandbox::as_one_request(|| self.answer(tx, request, call));
-        exceeded.map_or(reply, Err).unwrap_or_else(|why| {
-            // What has no answer has no effect either.
-            tx.discard();
-            answer::failure(&why)
-        })
+        self.run(tx, request, call, &call.values)
     }
 
     fn conflict(&self, _: &HttpRequest, call: &DescribedCall, conflict: &KeyConflict<'_>) -> Reply {
@@ -179,15 +184,24 @@ impl Provider for DescribedProvider {
         self.refusal(call).refuse(refusal.status, &values)
     }
 
-    fn decline(&self, _: &mut Tx<'_>, _: &HttpRequest, call: &DescribedCall) -> Reply {
-        let values = context! { message => "The payment was declined.", ..call.values.clone() };
-        let decline = self.route_of(call).and_then(|route| route.decline.as_ref());
-        decline.unwrap_or(self.refusal(call)).refuse(None, &values)
+    fn decline(&self, tx: &mut Tx<'_>, request: &HttpRequest, call: &DescribedCall) -> Reply {
+        let route = self.route_of(call);
+        let decline = route
+            .and_then(|route| route.decline.as_ref())
+            .unwrap_or(self.refusal(call));
+        let (status, message) = (decline.status(), "The payment was declined.");
+        let values = context! { status, message, declined => true, ..call.values.clone() };
+        match route.is_some_and(|route| route.stores_declined) {
+            true => self.run(tx, request, call, &values),
+            false => decline.reply(&values),
+        }
     }
 
     fn saves_answer(&self, call: &DescribedCall, status: u16) -> bool {
         let keep = self.key_settings(call).map(|settings| settings.keep);
-        status < 300 || keep == Some(KeptAnswers::All)
+        let decline = self.route_of(call).and_then(|route| route.decline.as_ref());
+        let is_decline = decline.is_some_and(|decline| decline.status() == status);
+        status < 300 || keep == Some(KeptAnswers::All) || (keep == Some(KeptAnswers::Declines) && is_decline)
     }
 }
 

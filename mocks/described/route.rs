@@ -69,6 +69,9 @@ pub(super) struct Route {
     pub(super) refusal: Option<Answer>,
     /// The response to a payment that is declined.
     pub(super) decline: Option<Answer>,
+    /// Whether a declined payment runs the action too, without an effect. Templates then see `declined`.
+    #[serde(default)]
+    pub(super) stores_declined: bool,
     /// What tells a decline from a success, if its status does not.
     pub(super) decline_field: Option<DeclineField>,
     pub(super) not_found: Option<Answer>,
@@ -188,6 +191,11 @@ impl Batch {
     }
 }
 
+/// Returns whether these are the values of a payment that is declined.
+pub(super) fn is_declined(values: &Value) -> bool {
+    member(values, "declined").is_true()
+}
+
 impl Route {
     /// Iterates over the effects that the route looks up.
     pub(super) fn looked_up(&self) -> impl Iterator<Item = &Spanned<Word>> {
@@ -222,16 +230,21 @@ impl Route {
         self.sends_stored || self.action == Some(Action::Update)
     }
 
-    /// Returns the response for these values.
+    /// Returns the response for these values. Only an error that a condition chose comes before a decline.
     pub(super) fn response(&self, values: &Value) -> &Answer {
         let own = self.responses.iter().find(|response| response.when.holds(values));
-        own.map_or(&self.answer, |response| &response.answer)
+        let own = own.map(|response| &response.answer);
+        match self.decline.as_ref().filter(|_| is_declined(values)) {
+            Some(decline) => own.filter(|own| own.status() >= 400).unwrap_or(decline),
+            None => own.unwrap_or(&self.answer),
+        }
     }
 
     /// Checks that the settings for a collection fit its action.
     pub(super) fn check_action(&self) -> Result<(), String> {
         use Action::{Create, Delete, Get, List, Update, Upsert};
-        let settings: [(&str, bool, &[Action]); 11] = [
+        let settings: [(&str, bool, &[Action]); 12] = [
+            ("stores_declined", self.stores_declined, &[Create, Update]),
             ("sends_stored", self.sends_stored, &[Create]),
             ("values", self.values.is_some(), &[Create, Update, Upsert]),
             ("where", self.condition.is_some(), &[Get, Update, Delete, List]),
@@ -263,6 +276,7 @@ impl Route {
                 "the actions get and list only read, so they have no `effect`"
             }
             (Some(Get | List), _) => return Ok(()),
+            _ if self.stores_declined && self.decline.is_none() => "`stores_declined` needs a `decline`",
             _ if self.effect.is_none() => "an action that writes needs an `effect`",
             (Some(Upsert), _) if self.match_on.as_ref().is_none_or(FieldNames::is_empty) => {
                 "an upsert needs `match_on`, such as [\"email\"]"

@@ -11,10 +11,10 @@ use super::sandbox::{self, Program};
 
 /// What templates and expressions know, beside functions.
 #[rustfmt::skip]
-const NAMES: [&str; 31] = [
+const NAMES: [&str; 32] = [
     "body", "query", "path", "params", "headers", "method", "base_url", "item", "id", "ids", "now", "time", "date", "made", "answer",
     "status", "code", "message", "field", "stored", "previous", "results", "created", "written", "loaded", "page", "serial", "micros",
-    "name", "value", "text",
+    "declined", "name", "value", "text",
 ];
 
 thread_local! {

@@ -9,7 +9,7 @@ use super::items::{Item, Items};
 use super::{Action, named_id, results};
 use crate::attempt::mail::inbox::IncomingMail;
 use crate::mocks::described::functions::merge;
-use crate::mocks::described::route::Route;
+use crate::mocks::described::route::{Route, is_declined};
 use crate::mocks::described::value::member;
 use crate::mocks::described::{DescribedCall, DescribedProvider};
 use crate::store::Tx;
@@ -83,14 +83,15 @@ impl<'w> Writer<'w> {
             }
         }
         let first_id = self.found.first().map_or("", |at| &self.items[*at].id);
-        if self.call.makes > self.call.items.len() {
+        let counts = !is_declined(values);
+        if counts && self.call.makes > self.call.items.len() {
             let rest = self.call.makes - self.call.items.len();
             tx.effects(self.route.effect_name().to_owned(), first_id, rest as u64);
             tx.unmodelled(format!(
                 "the last {rest} elements of the batch, which were counted but not stored"
             ));
         }
-        if self.written.is_empty() {
+        if counts && self.written.is_empty() {
             tx.unchanged(self.route.change_effect(), first_id);
         }
         self.items.store(tx, Some(&self.provider.ledger));
@@ -122,11 +123,13 @@ impl<'w> Writer<'w> {
             return Err(self.taken(at, "id", values));
         }
         self.check_unique(tx, &item, values)?;
-        tx.effect(self.route.effect_name().to_owned(), &item.id);
-        if let Some(mail) = self.call.mails.get(index) {
-            mail.store_as(tx, Arc::clone(&item.id));
+        if !is_declined(values) {
+            tx.effect(self.route.effect_name().to_owned(), &item.id);
+            if let Some(mail) = self.call.mails.get(index) {
+                mail.store_as(tx, Arc::clone(&item.id));
+            }
+            self.send_stored(tx, &item, values);
         }
-        self.send_stored(tx, &item, values);
         let at = self.items.put(tx, item);
         self.found.push(at);
         self.written.push(at);
@@ -215,11 +218,13 @@ impl<'w> Writer<'w> {
         self.write(tx, item, &values).map(drop)
     }
 
-    /// Stores a new version of an item, with its effect.
+    /// Stores a new version of an item, with its effect. A declined payment has none.
     fn write(&mut self, tx: &mut Tx<'_>, item: Item, values: &Value) -> Result<usize, Failure> {
         self.check_unique(tx, &item, values)?;
-        tx.effect(self.route.change_effect(), &item.id);
-        self.send_stored(tx, &item, values);
+        if !is_declined(values) {
+            tx.effect(self.route.change_effect(), &item.id);
+            self.send_stored(tx, &item, values);
+        }
         let at = self.items.put(tx, item);
         self.written.push(at);
         Ok(at)

@@ -328,6 +328,12 @@ async fn a_wrong_collection_is_an_error_with_line_and_reason() {
         ),
         ("decline_field = []".to_owned(), 6, "a path and at least one value"),
         ("decline_field = ['a']".to_owned(), 6, "a path and at least one value"),
+        (
+            "stores_declined = true".to_owned(),
+            4,
+            "one of the actions create, update",
+        ),
+        (things("create", "stores_declined = true"), 4, "needs a `decline`"),
         ("each = 'items'".to_owned(), 6, "no place in a body"),
         (
             "like = 'y'".to_owned(),

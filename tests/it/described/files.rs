@@ -237,7 +237,7 @@ async fn a_wrong_file_is_an_error_with_line_and_reason() {
         (
             "name = 'a'\n[key]\nheader = 'k'\nkeep = 'some'".to_owned(),
             4,
-            "`successes` or `all`",
+            "`successes`, `declines`, `all`",
         ),
         (
             format!("{route}required = ['body.']"),
