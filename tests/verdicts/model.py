@@ -197,9 +197,8 @@ class Simulation:
 
     def refused_write(self, write):
         if self.fault == "declined":
-            # Only Stripe saves a decline under its key.
-            if write.provider == "stripe":
-                self.commit(write, DECLINED)
+            # Stripe and Square save a decline under its key.
+            self.commit(write, DECLINED)
             return DECLINED
         if len(write.seats) == 1:
             return EMAILS[write.provider]

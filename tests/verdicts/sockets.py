@@ -244,6 +244,8 @@ class World:
         if status == 503:
             return None
         assert status == 200, response
+        if step.provider == "square":
+            response = "".join(payment for payment in response.split("}, {") if '"FAILED"' not in payment)
         return f'"{sign}"' in response or f'"{sign} ' in response
 
 

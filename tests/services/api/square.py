@@ -148,3 +148,29 @@ def test_malformed_amounts_are_rejected(mock):
         for wrong in ({"quantity": "two"}, {"base_price_money": usd("2.50")}):
             same(error(mock, POST(path, {"order": ORDER | {"line_items": [LINES[0] | wrong]}})), "INVALID_VALUE")
     mock.expect({})
+
+
+def test_a_decline_uses_up_its_key(mock):
+    declined = mock.decline(payment(), 402)
+    same((declined["errors.0.code"], declined["payment.status"]), ("GENERIC_DECLINE", "FAILED"))
+    same(mock.call(payment(), 402).json, declined.json)
+    same(error(mock, payment(source_id="cnon:other")), "IDEMPOTENCY_KEY_REUSED")
+    mock.expect({}, accepted=0, replayed=1)
+    same(mock.call(payment("new", source_id="cnon:other"))["payment.status"], "COMPLETED")
+    mock.expect({"payment": 1}, duplicates=0)
+
+
+def test_an_invalid_payment_leaves_its_key_free(mock):
+    same(error(mock, payment(tip_money=usd("1"))), "EXPECTED_INTEGER")
+    mock.call(payment())
+    mock.expect({"payment": 1})
+
+
+def test_a_declined_payment_is_found_and_stays_failed(mock):
+    failed = mock.decline(payment(), 402)["payment"]
+    path = f"/v2/payments/{failed['id']}"
+    for request in (POST(f"{path}/complete", {}), POST(f"{path}/cancel", {}), refund(failed["id"], "r", 1)):
+        mock.call(request, 400)
+    mock.post("/v2/payments/cancel", {"idempotency_key": "k"})
+    same((mock.get(path)["payment"], mock.get("/v2/payments")["payments"]), (failed, [failed]))
+    mock.expect({})
