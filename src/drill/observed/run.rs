@@ -174,11 +174,13 @@ impl Run {
         let is_decline =
             |request: &&Arc<Request>| self.failed.contains(&request.id) && request.outcome == Some(Outcome::Refused);
         let declines: Vec<_> = self.requests.iter().filter(is_decline).collect();
+        // PayPal replays the 201 of a declined card with 200.
+        let status = |request: &Request| request.status.map(|status| if status == 201 { 200 } else { status });
         let is_replay = move |request: &&Arc<Request>| {
             request.outcome == Some(Outcome::Replayed)
                 && declines
                     .iter()
-                    .any(|decline| (&decline.summary.key, decline.status) == (&request.summary.key, request.status))
+                    .any(|decline| (&decline.summary.key, status(decline)) == (&request.summary.key, status(request)))
         };
         let replays = self.requests.iter().filter(is_replay).map(|request| request.id);
         self.failed.iter().copied().chain(replays)

@@ -202,3 +202,14 @@ fn a_message_that_each_delivery_sends_without_any_failure_is_no_alert() {
     expect(&judged(again(run(3).sends_receipt())), "safe", &[]);
     expect(&judged(again(gift(run(3).sends_receipt()))), "duplicate", &[]);
 }
+
+#[test]
+fn a_decline_with_201_that_is_replayed_with_200_is_a_failure_too() {
+    let job = |run: Run| run.charges().with_key("{run}");
+    let declined = job(run(3))
+        .fails(Outcome::Refused)
+        .change_last(|request| request.status = Some(201));
+    let replayed = job(declined.starts(TryReason::AfterSuccess)).without_effect(Outcome::Replayed);
+    let replayed = replayed.change_last(|request| request.status = Some(200));
+    assert_eq!(replayed.failures().count(), 2);
+}

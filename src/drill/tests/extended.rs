@@ -181,7 +181,13 @@ fn what_is_declined_or_cancelled_does_not_count() {
         request.summary.endpoint = format!("POST shop/intents/payment_intent_{:012}/confirm", 301);
         (request.summary.can_decline, request.status) = (true, Some(402));
     });
-    expect(&one(job, "2:declined", intent(declined).charges()), "safe", &[]);
+    let with_success_status = declined.clone().change_last(|request| {
+        request.summary.decline_field = Some(vec!["status".to_owned(), "DECLINED".to_owned()]);
+        request.status = Some(201);
+    });
+    for declined in [declined, with_success_status] {
+        expect(&one(job, "2:declined", intent(declined).charges()), "safe", &[]);
+    }
 
     let voids = |cancels: Vec<String>| {
         let first = run(3)

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::signature::{Signature, without_run};
 use crate::drill::assumption::{Assumed, Assumption, is_assumed};
 use crate::drill::observed::Request;
+use crate::ledger::Outcome;
 use crate::ledger::summary::{Action, Category, Change};
 
 /// The name under which a signature has the key.
@@ -157,7 +158,13 @@ fn remove(effects: &mut [Effect], deletion: &Effect) {
 }
 
 fn is_declined(request: &Request) -> bool {
-    request.summary.can_decline && matches!(request.status, Some(402 | 422))
+    let summary = &request.summary;
+    let is_told_by_field = summary.decline_field.is_some() && request.outcome == Some(Outcome::Refused);
+    match request.status {
+        Some(402 | 422) => summary.can_decline,
+        Some(200..300) => summary.can_decline && is_told_by_field,
+        _ => false,
+    }
 }
 
 /// Marks what a request takes back along with its own changes, and what served only a payment that is declined.

@@ -133,11 +133,13 @@ async fn each_payment_provider_declines_in_its_own_form() {
         r#""$A/square/v2/payments" -d '{"source_id": "c", "idempotency_key": "'$0'", "amount_money": {"amount": 5}}'"#;
     let adyen = r#""$A/adyen/v71/payments" -d '{"amount": {"value": 5}, "merchantAccount": "m", "paymentMethod": {"type": "scheme"}, "reference": "'$0'"}'"#;
     let paypal = r#""$A/paypal/v2/checkout/orders" -H "PayPal-Request-Id: $0" -d '{"intent": "CAPTURE", "payment_source": {"card": {"name": "a"}}, "purchase_units": [{"custom_id": "'$0'"}]}'"#;
+    let wallet = paypal.replace(r#""card": {"name""#, r#""paypal": {"vault_id""#);
     let stripe = r#""$A/v1/charges" -d "amount=99&currency=usd&source=tok_visa&description=$0""#;
     let cases = [
         (square, "json", "GENERIC_DECLINE"),
         (adyen, "json", "Refused"),
-        (paypal, "json", "INSTRUMENT_DECLINED"),
+        (paypal, "json", r#"'"DECLINED"'"#),
+        (&wallet, "json", "INSTRUMENT_DECLINED"),
         (stripe, "x-www-form-urlencoded", "card_declined"),
     ];
     for (payment, kind, sign) in cases.into_iter().filter(|_| is_installed("curl")) {

@@ -95,6 +95,58 @@ def test_an_order_with_a_card_is_captured_at_once_and_needs_a_key(mock):
     mock.expect({"capture": 1})
 
 
+CARD, WALLET = {"card": {"vault_id": "v"}}, {"paypal": {"vault_id": "v"}}
+
+
+def pay(source, key, intent="CAPTURE"):
+    body = {"intent": intent, "purchase_units": [{"amount": usd("10.00"), "invoice_id": "17"}], "payment_source": source}
+    return POST(ORDERS, body, headers={"PayPal-Request-Id": key})
+
+
+def matches_decline_field(mock, response):
+    path, *values = mock.last()["summary"]["decline_field"]
+    return response[path.replace("units.", "units.0.").replace(".status", ".0.status")] in values
+
+
+def test_a_declined_card_gets_201_and_leaves_its_invoice_open(mock):
+    declined = mock.decline(pay(CARD, "k"), 201)
+    capture = declined["purchase_units.0.payments.captures.0"]
+    same((declined["status"], capture["status"], matches_decline_field(mock, declined)), ("COMPLETED", "DECLINED", True))
+    same(mock.call(pay(CARD, "k"), 200).json, declined.json)
+    same(mock.get(f"{ORDERS}/{declined['id']}").json, declined.json)
+    same(mock.get(f"/v2/payments/captures/{capture['id']}").json, capture)
+    same(issue(mock, refund(capture["id"])), "REFUND_NOT_ALLOWED")
+    mock.expect({}, accepted=0)
+    assert not matches_decline_field(mock, mock.call(pay(CARD, "new"), 201))
+    mock.expect({"capture": 1}, duplicates=0)
+
+
+def test_a_card_is_declined_in_the_capture_of_an_order(mock):
+    request = POST(f"{ORDERS}/{order(mock)}/capture", {"payment_source": CARD})
+    assert matches_decline_field(mock, mock.decline(request, 201))
+    same(issue(mock, request), "ORDER_ALREADY_CAPTURED")
+    mock.expect({"order": 1})
+
+
+def test_a_declined_authorization_is_denied(mock):
+    assert matches_decline_field(mock, mock.decline(pay(CARD, "k", "AUTHORIZE"), 201))
+    mock.expect({})
+    assert not matches_decline_field(mock, mock.call(pay(CARD, "new", "AUTHORIZE"), 201))
+    mock.expect({"order": 1})
+
+
+def test_a_declined_wallet_gets_422_and_can_try_again(mock):
+    for request in (pay(WALLET, "k"), POST(f"{ORDERS}/{order(mock)}/capture", {})):
+        same(mock.decline(request, 422)["details.0.issue"], "INSTRUMENT_DECLINED")
+        assert not matches_decline_field(mock, mock.call(request, 201))
+    mock.expect({"order": 1, "capture": 2})
+
+
+def test_an_invalid_order_gets_its_error_instead_of_a_decline(mock):
+    same(mock.decline(pay(CARD, None), 400)["details.0.issue"], "PAYPAL_REQUEST_ID_REQUIRED")
+    mock.decline(POST(f"{ORDERS}/UNKNOWN/capture", {"payment_source": CARD}), 404)
+
+
 def test_a_refund_keeps_its_key_for_45_days(mock):
     request = refund(captured(mock), "1.00", key="k")
     first = mock.call(request, status=201)
