@@ -14,8 +14,11 @@ use super::server::UsedServer;
 use crate::cli::{CommandError, CommandOutcome, Console};
 use crate::drill::options::DrillOptions;
 use crate::drill::shell::quoted;
+use crate::drill::wording::in_quotes;
 use crate::input::{self, STDIN};
-use crate::n8n::fix::{FixError, FixJob, RepairError, RepairOptions, RepairReport, RepairResult, Store, UnclearId};
+use crate::n8n::fix::{
+    FixError, FixJob, RepairError, RepairOptions, RepairReport, RepairResult, Store, TableName, UnclearId, Unnamed,
+};
 use crate::n8n::model::{GivenWorkflow, Unreadable};
 use crate::n8n::prepare::for_added_nodes;
 use crate::terminal::printable;
@@ -91,6 +94,7 @@ impl Fix {
         let options = RepairOptions {
             ids: self.id.clone(),
             store: self.store(&given[at])?,
+            table: self.table.clone().or_else(|| table_in(output, &given[at])),
             sweep_interval: self.sweep_every,
             reviews_failures: self.review_failures,
         };
@@ -200,28 +204,69 @@ impl Fix {
                 let examples: String = triggers.iter().map(example).collect();
                 format!("it is unclear which trigger an --id is for. Give one for each, with its name:{examples}")
             }
+            RepairError::PeriodWithoutSchedule(trigger) => format!(
+                "the --id for {} has the current date in it, which differs if the event comes again on another day. Use only its fields",
+                in_quotes(&trigger)
+            ),
             RepairError::UnclearIds(all) => question(&all),
         };
         CommandError::Usage(format!("{}: {why}", printable(&self.file)))
     }
 }
 
-/// Asks for the id of each trigger, and offers what the workflow reads.
+/// Returns the table of the file that the repair replaces, if that is a repair of the same workflow.
+fn table_in(output: &str, original: &GivenWorkflow) -> Option<TableName> {
+    let text = std::fs::read_to_string(Some(output).filter(|file| Path::new(file).is_file())?).ok()?;
+    let (earlier, own) = (GivenWorkflow::read(output, output, &text).ok()?, &original.source.graph);
+    let mut graphs = earlier.iter().map(|one| &one.source.graph);
+    TableName::in_repair(graphs.find(|graph| graph.id == own.id && (!own.id.is_empty() || graph.name == own.name))?)
+}
+
+/// Asks for each id that is missing, and offers what the workflow reads.
 fn question(all: &[UnclearId]) -> String {
-    let trigger = |one: &UnclearId| format!("\"{}\"", printable(&one.trigger));
-    let mut text = format!(
-        "it is unclear what identifies one event of {}, and a wrong id would swallow real events.\n\
-         Name a value that is the same when an event comes again, and differs for any other event.",
-        all.iter().map(trigger).collect::<Vec<_>>().join(" and of ")
-    );
+    let mut text = "a claim needs an id, and a wrong one would skip real work.".to_owned();
+    let offer = |text: &mut String, id: &str| write!(text, "\n  --id {}", quoted(&printable(id)));
     for one in all {
-        let _ = match (all.len(), one.candidates.is_empty()) {
-            (_, true) => write!(text, " For example:\n  --id '$json.body.id'"),
-            (1, _) => write!(text, " The workflow reads:"),
-            _ => write!(text, "\nOne for {}:", trigger(one)),
+        let trigger = in_quotes(&one.trigger);
+        let (request, example) = match &one.unnamed {
+            Unnamed::Event => (
+                "Name a value that is the same when an event comes again, and differs for any other event.".to_owned(),
+                "$json.body.id".to_owned(),
+            ),
+            Unnamed::Row(rows) => (
+                format!(
+                    "Something outside this file may make a record of {} due again. If that never happens, name the record.",
+                    in_quotes(rows)
+                ),
+                "$json.id".to_owned(),
+            ),
+            Unnamed::Item(list) => (
+                format!(
+                    "{} can give several items, and their order may change. Name a value that each has for itself.",
+                    in_quotes(list)
+                ),
+                format!("$({}).item.json.FIELD", Value::from(list.as_str())),
+            ),
         };
-        for candidate in one.candidates.iter().take(MAX_CANDIDATES) {
-            let _ = write!(text, "\n  --id {}", quoted(&printable(candidate)));
+        let _ = write!(text, "\n\n{request}\nOne for {trigger}:");
+        let first = one.candidates.first().unwrap_or(&example);
+        for candidate in [first]
+            .into_iter()
+            .chain(one.candidates.iter().skip(1))
+            .take(MAX_CANDIDATES)
+        {
+            let _ = offer(&mut text, candidate);
+        }
+        if matches!(one.unnamed, Unnamed::Row(_)) {
+            let column = format!("{}json.period", first.split("json").next().unwrap_or_default());
+            text += "\nIf it can be due again, add its period: a column that has it, or behind a schedule the week or month of the run.";
+            for period in [
+                column.as_str(),
+                r#"$now.format("kkkk-WW")"#,
+                r#"$now.format("yyyy-MM")"#,
+            ] {
+                let _ = offer(&mut text, &format!("{{{{ {first} }}}}-{{{{ {period} }}}}"));
+            }
         }
     }
     text

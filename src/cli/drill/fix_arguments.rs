@@ -11,7 +11,7 @@ use crate::cli::CommandError;
 use crate::drill::assumption::Assumption;
 use crate::drill::scenario::ScenarioName;
 use crate::input::{self, STDIN};
-use crate::n8n::fix::{GivenId, SweepInterval};
+use crate::n8n::fix::{GivenId, SweepInterval, TableName};
 use crate::n8n::model::Variable;
 
 /// The arguments of `ackdrop fix`.
@@ -28,12 +28,15 @@ pub(in crate::cli) struct Fix {
     #[arg(long, short, value_name = "FILE")]
     output: Option<String>,
     /// What identifies one event, as an n8n expression; `$json` is the trigger's item, or the row that a schedule reads. With
-    /// `$('Node')`, it is for the trigger before that node; repeatable
+    /// `$('Node')`, it is for the writes behind that node; repeatable
     #[arg(long, value_name = "EXPRESSION")]
     pub(super) id: Vec<GivenId>,
     /// Where the repaired workflow keeps its claims
     #[arg(long, value_name = "STORE", default_value = "data-table", value_parser = ["data-table", "postgres"])]
     pub(super) store: String,
+    /// The table of an earlier repair, whose claims are to stay valid [default: that of the output file, or one for this workflow]
+    #[arg(long, value_name = "NAME")]
+    pub(super) table: Option<TableName>,
     /// How often a schedule looks for jobs to review; each time is an execution in n8n
     #[arg(long, value_name = "TIME", default_value = "1d", value_parser = sweep_interval)]
     pub(super) sweep_every: SweepInterval,
@@ -41,7 +44,7 @@ pub(in crate::cli) struct Fix {
     #[arg(long)]
     pub(super) review_failures: bool,
     /// Repair nothing, and put this changed copy of the workflow through the proof
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["output", "id", "store", "sweep_every", "review_failures"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["output", "id", "store", "table", "sweep_every", "review_failures"])]
     pub(super) compare: Option<String>,
     /// Repair this workflow of an export, by name or id
     #[arg(long, value_name = "NAME")]

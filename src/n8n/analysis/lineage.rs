@@ -30,7 +30,7 @@ pub(crate) fn paths_in(graph: &Graph, reader: &str, reference: &FieldReference, 
 }
 
 /// Returns the expression with which a Set node fills a field.
-fn expression_of<'n>(set: &'n Node, name: &str) -> Option<&'n Value> {
+pub(crate) fn expression_of<'n>(set: &'n Node, name: &str) -> Option<&'n Value> {
     let parameters = set.parameters();
     let mut fields: Vec<_> = list(&parameters["assignments"]["assignments"]).collect();
     fields.extend(list(&parameters["fields"]["values"]));

@@ -12,9 +12,7 @@ mod workflow_set;
 
 pub(crate) use self::fork::{ABSENT, is_fork, output_towards, wanted_by_fork, wanted_by_script};
 pub(crate) use self::guards::{Guards, has_opaque_condition};
-#[cfg(test)]
-pub(crate) use self::lineage::passes;
-pub(crate) use self::lineage::{comes_from, paths_in};
+pub(crate) use self::lineage::{comes_from, expression_of, passes, paths_in};
 pub(crate) use self::marks::WorkList;
 pub(crate) use self::stores::{access, keeps_history, uses_server, uses_static_data, uses_unmocked_store};
 pub(crate) use self::triggers::{Case, NoCase};

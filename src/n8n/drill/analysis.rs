@@ -165,6 +165,24 @@ impl WorkflowAnalysis {
         mergers
     }
 
+    /// Returns the nodes of the drilled workflow that have given more items than they got.
+    pub(crate) fn splitters(&self) -> BTreeSet<String> {
+        let (graph, history) = (&self.bundle.copies[0].graph, self.history());
+        let has_split = |node: &&Node| {
+            history.of_copy(0).any(|execution| {
+                let most_items = |node: &str| execution.items.get(node).into_iter().flatten().copied().max();
+                let got = graph.before(node.name()).into_iter().filter_map(most_items).max();
+                most_items(node.name()) > got.max(Some(1))
+            })
+        };
+        // A loop's counts are those of its last round.
+        let nodes = graph
+            .nodes
+            .iter()
+            .filter(|node| !node.is("splitInBatches") && !is_claim_node(node));
+        nodes.filter(has_split).map(|node| node.name().to_owned()).collect()
+    }
+
     /// Returns the variant for two executions at once.
     pub(crate) fn aligned(&self) -> Variant {
         if self.bundle.nodes().any(uses_unmocked_store) {

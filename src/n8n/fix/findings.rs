@@ -86,6 +86,7 @@ impl WorkflowAnalysis {
             is_payment: false,
             decline_field: None,
             mergers: self.mergers(),
+            splitters: self.splitters(),
         })
     }
 
@@ -124,6 +125,7 @@ impl WorkflowAnalysis {
             is_payment: duplicate.repeat.class == "payment",
             decline_field: summary.decline_field.clone(),
             mergers: self.mergers(),
+            splitters: self.splitters(),
         })
     }
 

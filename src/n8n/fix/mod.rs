@@ -8,6 +8,8 @@ mod rounds;
 
 #[cfg(test)]
 pub(crate) use self::repair::{Findings, ProviderKey, RepeatedWrite, Repetition};
-pub(crate) use self::repair::{GivenId, RepairError, RepairOptions, Store, SweepInterval, UnclearId};
+pub(crate) use self::repair::{
+    GivenId, RepairError, RepairOptions, Store, SweepInterval, TableName, UnclearId, Unnamed,
+};
 pub(crate) use self::report::{RepairReport, RepairResult};
 pub(crate) use self::rounds::{FixError, FixJob};

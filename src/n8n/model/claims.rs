@@ -15,7 +15,7 @@ pub(crate) const MCP_SCOPE: &str = "' for an MCP client'";
 pub(crate) const AGE_LIMIT_MINUTES: u32 = 45;
 pub(crate) const AGE_LIMIT: &str = "{ minutes: 45 }";
 pub(crate) const AGE_LIMIT_IN_SQL: &str = "interval '45 minutes'";
-/// The message with which an execution ends after a claimed write has failed, or if its job is unfinished.
+/// The message with which the call of a tool ends after its write has failed. Earlier releases end any execution with it.
 pub(crate) const STOP_MESSAGE: &str = "={{ $json.error ?? 'Under way or in review: ' + $json.ackdrop.job }}";
 
 fn is_step(node: &Node, step: &str) -> bool {
@@ -43,10 +43,12 @@ pub(crate) fn is_moved_tool(graph: &Graph, node: &str) -> bool {
     claim_of(graph, node).is_some_and(|claim| claim.mentions("isTool: true"))
 }
 
-/// Returns the node that claims the job of a write. Only its route stands between them.
+/// Returns the node that claims the job of a write. Only routes stand between them.
 pub(crate) fn claim_of<'g>(graph: &'g Graph, write: &str) -> Option<&'g Node> {
-    let before = graph.before(write).into_iter().flat_map(|route| graph.before(route));
-    graph.nodes_named(before).find(|node| is_claim(node))
+    let before = |node: &str| graph.before(node).first().map(|node| graph.get(node));
+    let route = before(write).filter(|node| is_route(node))?;
+    let mut earlier = std::iter::successors(Some(route), |node| before(node.name()).filter(|_| is_route(node))).take(3);
+    earlier.find(|node| is_claim(node))
 }
 
 /// Returns whether a node records the outcome of a write.
@@ -61,7 +63,18 @@ pub(crate) fn stops_after_error(node: &Node) -> bool {
 
 /// Returns whether a node ends the execution in the place of a claimed write.
 pub(crate) fn is_stop(node: &Node) -> bool {
-    node.parameters()["errorMessage"] == STOP_MESSAGE
+    node.parameters()["errorMessage"] == STOP_MESSAGE || (is_added_script(node) && node.mentions("throw "))
+}
+
+fn is_added_script(node: &Node) -> bool {
+    node.script()
+        .is_some_and(|script| script.starts_with("// Added by ackdrop fix."))
+}
+
+/// Returns whether a node gives a claim the items of a list one by one.
+fn is_list_loop(node: &Node) -> bool {
+    let reset = node.parameters()["options"]["reset"].as_str();
+    node.is("splitInBatches") && reset.is_some_and(|reset| reset.contains(FIELD))
 }
 
 /// Returns whether a node routes items by what the claim logic has put in them.
@@ -78,7 +91,12 @@ pub(crate) fn is_route(node: &Node) -> bool {
 
 /// Returns whether a node is one of those beside a write, or starts a sweep. Without a fault, they pass their items on as they are.
 pub(crate) fn is_claim_node(node: &Node) -> bool {
-    is_claim(node) || is_record(node) || is_route(node) || is_step(node, "sweep")
+    is_claim(node)
+        || is_record(node)
+        || is_route(node)
+        || is_step(node, "sweep")
+        || is_added_script(node)
+        || is_list_loop(node)
 }
 
 /// Returns whether a node reads or writes a table of claims.
@@ -98,7 +116,13 @@ pub(crate) fn only_keeps_claims(graph: &Graph, trigger: &str) -> bool {
     first_input["name"] == FIELD && !graph.successors(trigger).any(|node| node.mentions("'own'"))
 }
 
+/// Returns whether a node takes both the calls and the sweeps of the claim logic.
+pub(crate) fn is_claims_entry(graph: &Graph, node: &str) -> bool {
+    graph.get(node).is("noOp") && graph.successors(node).any(uses_claims)
+}
+
 /// Returns whether a schedule sweeps the claims of its workflow.
 pub(crate) fn is_claims_sweeper(graph: &Graph, trigger: &str) -> bool {
-    graph.get(trigger).is("scheduleTrigger") && graph.successors(trigger).any(uses_claims)
+    let is_logic = |node: &Node| uses_claims(node) || is_claims_entry(graph, node.name());
+    graph.get(trigger).is("scheduleTrigger") && graph.successors(trigger).any(is_logic)
 }

@@ -102,25 +102,42 @@ fn references_in_field(object: &Value, name: &str) -> Vec<FieldReference> {
     found
 }
 
-fn references_in_text(text: &str) -> Vec<FieldReference> {
-    let mut found = Vec::new();
-    for (at, _) in text.match_indices("json") {
+/// Iterates over the places where a text reads the JSON of an item, each with its start, its node and what follows it.
+fn item_reads(text: &str) -> impl Iterator<Item = (usize, Option<&str>, &str)> {
+    text.match_indices("json").filter_map(|(at, _)| {
         // `$json` is the item of the node before, and so is `items[0].json`.
         let start = match &text[..at] {
             before if before.ends_with('$') => at - 1,
             before if before.ends_with('.') => chain_start(&before[..at - 1]),
-            _ => continue,
+            _ => return None,
         };
-        if text[at + 4..].starts_with(is_name_char) {
-            continue;
-        }
-        let chain = &text[start..at];
+        let (chain, rest) = (&text[start..at], &text[at + 4..]);
         let chain = match chain.rfind(").$node[") {
             Some(at) if chain.starts_with("$item(") => &chain[at + ").".len()..],
             _ => chain,
         };
-        let node = node_reference(chain).map(|(name, _)| name);
-        let (path, hint) = path(&text[at + 4..]);
+        (!rest.starts_with(is_name_char)).then(|| (start, node_reference(chain).map(|(name, _)| name), rest))
+    })
+}
+
+/// Returns the nodes whose whole item a text uses, as in `JSON.stringify($json)`. `None` is the node before.
+pub(crate) fn whole_references(text: &str) -> Vec<Option<String>> {
+    let is_whole = |(start, _, rest): &(usize, Option<&str>, &str)| {
+        // A file name such as `orders.json` reads nothing.
+        let is_item = text[*start..].starts_with('$') || text[*start..].starts_with("item");
+        is_item && path(rest).0.is_empty() && alias(&text[..*start]).fields.is_empty()
+    };
+    let items = item_reads(text).filter(is_whole).map(|(_, node, _)| node);
+    let of_input = text.contains("$input.all()").then_some(None);
+    let lists = node_references(text).filter(|(_, rest)| rest.starts_with(").all("));
+    let lists = lists.map(|(node, _)| Some(node)).chain(of_input);
+    items.chain(lists).map(|node| node.map(str::to_owned)).collect()
+}
+
+fn references_in_text(text: &str) -> Vec<FieldReference> {
+    let mut found = Vec::new();
+    for (start, node, rest) in item_reads(text) {
+        let (path, hint) = path(rest);
         let alias = alias(&text[..start]);
         let read = |path: Vec<Step>, hint| FieldReference {
             node: node.map(str::to_owned),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::claims::is_route;
+use super::claims::{is_route, is_stop};
 use super::json::{fields_of, list, text};
 use super::node::{NO_NODE, Node};
 
@@ -113,11 +113,12 @@ impl Graph {
     }
 
     /// Returns the nodes that lead directly to a node. The way around a claimed write does not count, because it carries that write's items.
+    /// Nor does the way back to its claim, which only n8n's Retry button takes.
     pub(crate) fn before(&self, name: &str) -> Vec<&str> {
         let leads_there = |node: &&Node| {
             let mut outputs = list(&self.connections[node.name()]["main"]);
             let position = outputs.position(|ends| list(ends).any(|end| end["node"] == name));
-            position.is_some_and(|output| output == 0 || !(node.is("switch") && is_route(node)))
+            position.is_some_and(|output| !is_stop(node) && (output == 0 || !(node.is("switch") && is_route(node))))
         };
         self.nodes.iter().filter(leads_there).map(Node::name).collect()
     }

@@ -24,12 +24,13 @@ pub(crate) use self::catalog::{Catalog, NodeTypes, Property};
 pub(crate) use self::change::{Change, ChangeKind};
 pub(crate) use self::claims::{
     AGE_LIMIT, AGE_LIMIT_IN_SQL, AGE_LIMIT_MINUTES, EXECUTION_ID, FIELD, MCP_SCOPE, STOP_MESSAGE, TABLE_PREFIX,
-    claim_of, is_added_by_fix, is_claim, is_claim_node, is_claims_sweeper, is_moved_tool, is_per_execution, is_record,
-    is_route, is_stop, is_tool_caller, only_keeps_claims, stops_after_error, uses_claims,
+    claim_of, is_added_by_fix, is_claim, is_claim_node, is_claims_entry, is_claims_sweeper, is_moved_tool,
+    is_per_execution, is_record, is_route, is_stop, is_tool_caller, only_keeps_claims, stops_after_error, uses_claims,
 };
 pub(crate) use self::execution::{ADDED, Execution, NodeRun};
 pub(crate) use self::expressions::{
     FieldReference, Hint, NODE_ACCESSORS, Step, field_references, first_field, is_address, node_references, put,
+    whole_references,
 };
 pub(crate) use self::file::Unreadable;
 pub(crate) use self::given::{GivenWorkflow, Shard, choose_workflow};

@@ -28,8 +28,8 @@ pub(crate) use self::deployed::{
     ControlUrls, Links, RETRY_PAUSE, SHORT_TIMEOUT, Variant, deployed, fault_path, has_timeout, primer, primer_path,
     trigger_path,
 };
-pub(crate) use self::items::{read_paths, required_fields};
-pub(crate) use self::seeds::{NodeRows, Table, conditions, objects, tables};
+pub(crate) use self::items::read_paths;
+pub(crate) use self::seeds::{NodeRows, Table, objects, tables};
 pub(crate) use self::server_credentials::for_added_nodes;
 pub(crate) use self::setup::{SetupEnd, SetupRun};
 #[cfg(test)]

@@ -143,10 +143,21 @@ impl WorkingCopy {
             node if is_claim(node) => None,
             // These pass on the error of their write.
             node if is_record(node) => Some((*self.graph.before(failed).first()?).to_owned()),
-            node if is_stop(node) => Some((*self.graph.upstream(failed).get(1)?).to_owned()),
+            node if is_stop(node) => write_behind(&self.graph, node),
             _ => Some(failed.clone()),
         }
     }
+}
+
+/// Returns the write whose error a repair's node passes on.
+fn write_behind(graph: &Graph, stop: &Node) -> Option<String> {
+    let is_record_of_it = |node: &&Node| is_record(node) && graph.reaches(node.name(), stop.name());
+    let back = graph.successors(stop.name()).map(Node::name);
+    let mut near = graph.before(stop.name());
+    // The one for a list follows no Record, and leads back to the loop that Record leads to.
+    near.extend(back.flat_map(|next| graph.before(next)));
+    let record = graph.nodes_named(near).find(is_record_of_it)?;
+    graph.before(record.name()).first().map(|write| (*write).to_owned())
 }
 
 /// Lets a node that wrote, and then could not read the mock's response, give a sample item.

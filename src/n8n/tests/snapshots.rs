@@ -179,6 +179,7 @@ pub(super) fn repairs(workflows: &WorkflowSet, case: &Case, bundle: &Bundle) -> 
             is_payment: false,
             decline_field: None,
             mergers: BTreeSet::new(),
+            splitters: BTreeSet::new(),
         };
         if agent.is_some() {
             retries.repeated.push(repeated(Repetition::Tool(write.clone())));

@@ -1,13 +1,14 @@
 //! Puts the claims that were chosen into the workflow, with the nodes that they share.
 
 use super::canvas::{Canvas, service};
-use super::claim::Claim;
+use super::claim::{Claim, Jobs};
 use super::read_fields::read_fields;
+use super::table_name::TableName;
 use super::tables::ClaimTable;
 use super::tools::{self, MovedTool};
-use super::{AddedClaims, GivenId, Repair, RepairError, RepairOptions, RepairStep, logic, response};
+use super::{AddedClaims, GivenId, Repair, RepairError, RepairOptions, RepairStep, UsedId, groups, logic, response};
 use crate::drill::wording::{and, in_quotes};
-use crate::n8n::model::{Graph, Node, TABLE_PREFIX, longest_interval, uses_claims};
+use crate::n8n::model::{Graph, Node, longest_interval, uses_claims};
 
 /// For how many days a finished job is remembered at least, after its event last came.
 const KEPT_DAYS: u64 = 30;
@@ -16,8 +17,7 @@ const KEPT_DAYS: u64 = 30;
 #[derive(Debug, Default)]
 pub(super) struct Assembly {
     pub(super) canvas: Canvas,
-    /// What sets its keys and its table apart from those of other workflows.
-    pub(super) tag: String,
+    pub(super) table: TableName,
     pub(super) claims: Vec<Claim>,
     pub(super) tools: Vec<MovedTool>,
     pub(super) steps: Vec<RepairStep>,
@@ -45,7 +45,7 @@ impl Assembly {
         let needs_table = !(self.claims.is_empty() && self.tools.is_empty());
         if logic::is_outdated(original) {
             notes.push(
-                "An earlier version of ackdrop has repaired this file. Its claims send a refused write to review, and it gets no further \
+                "An earlier version of ackdrop has repaired this file. Its claims can skip work without an error, and it gets no further \
                  ones. Repair the original again."
                     .to_owned(),
             );
@@ -59,13 +59,18 @@ impl Assembly {
         if needs_table {
             check_settings(original)?;
             claims = Some(self.add_claims(original, options));
+            for group in groups::remove_invalid(&mut self.canvas) {
+                let group = in_quotes(&group);
+                notes.push(format!(
+                    "The group {group} is dissolved, because n8n does not allow it with the new nodes."
+                ));
+            }
         }
         let has_handler =
             !original.error_workflow().is_empty() || self.canvas.nodes().any(|node| service(node) == "errorTrigger");
-        if !has_handler && self.steps.iter().any(|step| matches!(step.kind, "claim" | "no-retry")) {
-            notes.push("Set an error workflow in n8n. Without one, nobody is told of a job in review.".to_owned());
-        }
+        let can_wait = self.steps.iter().any(|step| matches!(step.kind, "claim" | "no-retry"));
         Ok(Repair {
+            needs_error_workflow: can_wait && !has_handler,
             other_changes: self.other_changes(original),
             workflow: self.canvas.json,
             steps: self.steps,
@@ -102,8 +107,7 @@ impl Assembly {
         }
         if !going_on.is_empty() {
             texts.push(format!(
-                "After an error of {}, its other items are still tried before the execution fails. n8n's Retry button then repeats only that \
-                 failure, so run the event again instead.",
+                "An error of {} is first recorded, and then fails the execution. After a refusal, n8n's Retry button writes again.",
                 going_on.join(" or ")
             ));
         }
@@ -134,7 +138,7 @@ impl Assembly {
         let longest = original.nodes.iter().filter_map(longest_interval).max();
         let table = ClaimTable {
             store: options.store.clone(),
-            name: format!("{TABLE_PREFIX}{}", self.tag),
+            name: self.table.clone(),
             kept_days: KEPT_DAYS.max(3 * longest.unwrap_or_default().as_secs() / 86_400),
         };
         let is_new = !original.nodes.iter().any(uses_claims);
@@ -144,9 +148,29 @@ impl Assembly {
         tools::add(&mut self.canvas, &self.tools);
         AddedClaims {
             logic: is_new.then_some((table, options.sweep_interval.length)),
+            ids: claims.iter().filter_map(|claim| used_id(original, claim)).collect(),
             stored: claims.into_iter().map(|claim| (claim.write, claim.kept)).collect(),
         }
     }
+}
+
+fn used_id(graph: &Graph, claim: &Claim) -> Option<UsedId> {
+    let Jobs::Events(ids, checked) = &claim.jobs else {
+        return None;
+    };
+    let is_event = |source: &Node| source.row().event_id.is_some() && graph.before(source.name()).is_empty();
+    Some(UsedId {
+        node: claim.write.clone(),
+        id: ids.description(),
+        expression: ids.expression(),
+        checked: checked.values.keys().cloned().collect(),
+        is_of_record: ids
+            .all
+            .iter()
+            .any(|id| id.is_per_item && !is_event(graph.get(&id.source))),
+        has_period: !GivenId(ids.expression()).periods().is_empty(),
+        is_list: ids.is_list(),
+    })
 }
 
 fn check_settings(graph: &Graph) -> Result<(), RepairError> {

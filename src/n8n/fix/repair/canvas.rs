@@ -116,19 +116,31 @@ impl Canvas {
         names.find(|name| self.node(name).is_null()).unwrap_or_default()
     }
 
-    pub(super) fn add(&mut self, mut node: Value, (x, y): Point) {
-        let hash = format!(
-            "{:032x}",
-            XxHash3_128::oneshot(json!([self.json["name"], node["name"]]).to_string().as_bytes())
-        );
-        node["id"] = json!(format!(
+    /// Returns an id in the form of a UUID, which is the same each time that this workflow is repaired.
+    pub(super) fn new_id(&self, name: &Value) -> Value {
+        let hash = XxHash3_128::oneshot(json!([self.json["name"], name]).to_string().as_bytes());
+        let hash = format!("{hash:032x}");
+        json!(format!(
             "{}-{}-4{}-8{}-{}",
             &hash[..8],
             &hash[8..12],
             &hash[13..16],
             &hash[17..20],
             &hash[20..]
-        ));
+        ))
+    }
+
+    /// Returns the id of a node, after giving it one if it has none.
+    pub(super) fn id_of(&mut self, name: &str) -> Value {
+        if !self.node(name)["id"].is_string() {
+            let id = self.new_id(&json!(name));
+            self.edit(name, |node| node["id"] = id);
+        }
+        self.node(name)["id"].clone()
+    }
+
+    pub(super) fn add(&mut self, mut node: Value, (x, y): Point) {
+        node["id"] = self.new_id(&node["name"]);
         node["position"] = json!([x, y]);
         self.nodes_mut().push(node);
     }

@@ -1,19 +1,22 @@
-//! The nodes beside a write: one claims the job, one routes its items, one records the outcome, and one ends the execution after an error.
+//! The nodes beside a write. Claim takes its job, Route lets only a new job through, and Record stores the outcome. Stop fails the
+//! execution, and leads back to Claim for n8n's Retry button. A list goes through all that in a loop, one item at a time.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::canvas::{Canvas, STEP, kind, name, service, typed};
-use super::event_id::{EventId, EventIds};
-use super::expressions::{literal, reference, with_item, with_reference};
-use super::parameters::{call, stop, switch};
+use super::calls::must_stop;
+use super::canvas::{Canvas, Point, STEP, node};
+use super::event_id::EventIds;
+use super::expressions::{reference, with_item, with_reference};
+use super::groups::{self, Group};
+use super::lists::innermost_loop;
+use super::parameters::{stop, switch};
 use super::response::{self, Unfinished};
-use crate::n8n::model::{AGE_LIMIT_MINUTES, EXECUTION_ID, FIELD, Graph, Node, STOP_MESSAGE, is_claim_node};
-
-/// The item for the claim logic. Some nodes give one without any JSON if their response lacks a field.
-const ITEM: &str = "$json ?? {}";
+use super::scripts::code_node;
+use super::values::Checked;
+use crate::n8n::model::{FIELD, Graph, STOP_MESSAGE, is_claim_node};
 
 /// For how long an unknown outcome stops the tool of an MCP server, whatever its values. A model may reword its second call.
 pub(super) const HOLD_MINUTES: u32 = 10;
@@ -27,8 +30,8 @@ pub(super) struct Claim {
     pub(super) jobs: Jobs,
     /// For how long a job in review may be tried again, because the write sends a key.
     pub(super) safe_retries: Option<Duration>,
-    /// The field and the value by which a response without an error says that a payment was declined.
-    pub(super) decline_field: Option<[String; 2]>,
+    /// The path and the values by which a response without an error says that a payment was declined.
+    pub(super) decline_field: Option<Vec<String>>,
     /// The fields of its result that are stored, or `None` for all.
     pub(super) kept: Option<BTreeSet<String>>,
 }
@@ -36,7 +39,8 @@ pub(super) struct Claim {
 /// What one job is.
 #[derive(Debug)]
 pub(super) enum Jobs {
-    Events(EventIds),
+    /// One write for an event, a row or an item of a list.
+    Events(EventIds, Checked),
     /// All that a node does in one execution. Such a claim only tells a person about a failure.
     Executions,
     /// One call of a tool.
@@ -49,11 +53,47 @@ pub(super) enum Jobs {
 }
 
 /// The names of the nodes beside a write, and how the write treated its errors before.
-struct Beside {
-    claim: String,
-    route: String,
-    record: String,
-    on_error: &'static str,
+pub(super) struct Beside {
+    pub(super) claim: String,
+    pub(super) route: String,
+    pub(super) record: String,
+    pub(super) stop: String,
+    /// The Loop Over Items for a list.
+    pub(super) list: Option<String>,
+    pub(super) on_error: &'static str,
+}
+
+/// Adds nodes from left to right.
+struct Row<'c> {
+    canvas: &'c mut Canvas,
+    next: Point,
+    /// The names of all nodes that it has added.
+    added: Vec<String>,
+}
+
+impl Row<'_> {
+    fn add(&mut self, node: Value) -> String {
+        let place = self.next;
+        self.next.0 += STEP;
+        self.add_at(node, place)
+    }
+
+    fn add_below(&mut self, node: Value, above: &str) -> String {
+        self.add_at(node, self.canvas.place_below(self.canvas.position(above)))
+    }
+
+    fn add_at(&mut self, mut node: Value, place: Point) -> String {
+        let name = self.canvas.free_name(node["name"].as_str().unwrap_or_default());
+        node["name"] = json!(name);
+        self.canvas.add(node, place);
+        self.added.push(name.clone());
+        name
+    }
+}
+
+/// Returns a Switch by what the claim logic has put in an item. The first output is for an item that has nothing of it.
+fn by_state(name: &str, states: &[&str]) -> Value {
+    switch(name, &format!("$json.{FIELD}?.state ?? '{}'", states[0]), states)
 }
 
 impl Claim {
@@ -68,62 +108,224 @@ impl Claim {
         }
     }
 
+    pub(super) fn ids(&self) -> Option<&EventIds> {
+        match &self.jobs {
+            Jobs::Events(ids, _) => Some(ids),
+            Jobs::Executions | Jobs::ToolCalls { .. } => None,
+        }
+    }
+
     pub(super) fn add_to(&self, canvas: &mut Canvas) {
         let (write, graph) = (self.write.as_str(), Graph::new("", &canvas.json));
-        let [claim, route, record] =
-            ["Claim", "Route", "Record"].map(|verb| canvas.free_name(&format!("{verb} {write}")));
-        let on_error = match graph.get(write) {
-            own if own.has_error_output() => "continueErrorOutput",
-            own if own.continues_on_error() => "continueRegularOutput",
-            _ => "stopWorkflow",
-        };
+        let [claim, route, record, stop, each] =
+            ["Claim", "Route", "Record", "Stop", "Each"].map(|verb| canvas.free_name(&format!("{verb} {write}")));
         let beside = Beside {
             claim,
             route,
             record,
-            on_error,
+            stop,
+            list: self.ids().is_some_and(EventIds::is_list).then_some(each),
+            on_error: match graph.get(write) {
+                own if own.has_error_output() => "continueErrorOutput",
+                own if own.continues_on_error() => "continueRegularOutput",
+                _ => "stopWorkflow",
+            },
         };
-        // A row in review must not hold up the rows behind it.
-        let batches = innermost_loop(&graph, write).filter(|_| self.ids().is_some_and(EventIds::are_per_item));
-        let unfinished = match (batches, self.ids()) {
-            (Some(batches), _) => Unfinished::NextBatch(batches),
-            (None, Some(_)) => response::for_unfinished(&graph, write),
-            (None, None) => Unfinished::Skip,
+        canvas.redirect(write, beside.list.as_ref().unwrap_or(&beside.claim), |_, _| true);
+        let next = std::mem::take(canvas.output(write, 0));
+        let start = canvas.position(write);
+        let mut row = Row {
+            canvas,
+            next: start,
+            added: Vec::new(),
         };
-        self.rewrite_references(canvas, &graph, &beside);
-        self.place(canvas, &graph, &beside, unfinished != Unfinished::Skip);
-        let Beside {
-            claim, route, record, ..
-        } = &beside;
-        canvas.redirect(write, claim, |_, _| true);
-        canvas.hand_over(write, record);
-        canvas.chain(&[claim, route, write, record]);
-        canvas.connect(route, 1, record, 0);
-        if on_error == "continueErrorOutput" {
-            record_errors_first(canvas, &graph, write, record);
-        }
-        let (end, (x, y)) = (canvas.free_name(&format!("Stop {write}")), canvas.position(record));
-        let stops = on_error == "stopWorkflow" && !must_stop(graph.get(write));
-        if stops || unfinished == Unfinished::Fail {
-            canvas.add(stop(&end, STOP_MESSAGE), canvas.place_below((x + STEP, y)));
-        }
-        if stops {
-            // A failed item must not keep the others from being tried and recorded.
-            canvas.edit(write, |node| node["onError"] = json!("continueRegularOutput"));
-            // If the claim logic failed in its place, the error workflow would run for both executions.
-            canvas.edit(record, |node| node["onError"] = json!("continueErrorOutput"));
-            canvas.connect(record, 1, &end, 0);
-        }
-        let next = match unfinished {
-            Unfinished::Skip => return,
-            Unfinished::NextBatch(batches) => batches.to_owned(),
-            Unfinished::Fail => end,
-            Unfinished::Respond => response::unavailable(canvas, &format!("Unfinished {write}"), (x - STEP, y)),
+        let (exit, groups) = match self.ids() {
+            Some(ids) => self.add_for_events(&mut row, &graph, &beside, ids),
+            None => self.add_without_repeats(&mut row, &graph, &beside),
         };
-        canvas.connect(route, 2, &next, 0);
+        let Row { canvas, added, .. } = row;
+        *canvas.output(&exit, 0) = next;
+        self.rewrite_references(canvas, &graph, &beside, &exit);
+        groups::add(canvas, &added, groups);
     }
 
-    fn rewrite_references(&self, canvas: &mut Canvas, graph: &Graph, Beside { route, record, .. }: &Beside) {
+    /// Adds the nodes for a job that never comes again. Returns the last of them, and their groups.
+    fn add_without_repeats(&self, row: &mut Row<'_>, graph: &Graph, beside: &Beside) -> (String, Vec<Group>) {
+        let (write, is_tool) = (self.write.as_str(), matches!(self.jobs, Jobs::ToolCalls { .. }));
+        if !is_tool {
+            row.canvas.make_room(row.next, 3, &graph.outputs(write).concat());
+        }
+        row.add(self.claim_node(beside));
+        row.add(by_state(&beside.route, &["new"]));
+        self.add_write(row, graph, beside);
+        row.canvas.chain(&[&beside.claim, &beside.route, write]);
+        if is_tool {
+            row.add_below(stop(&beside.stop, STOP_MESSAGE), &beside.record);
+            self.stop_after_record(row.canvas, graph, beside);
+        }
+        (beside.record.clone(), vec![self.group("once", row.added.clone())])
+    }
+
+    /// Adds the nodes for a job that may come again. Returns the last of them, and their groups.
+    fn add_for_events(
+        &self,
+        row: &mut Row<'_>,
+        graph: &Graph,
+        beside: &Beside,
+        ids: &EventIds,
+    ) -> (String, Vec<Group>) {
+        let (write, own) = (self.write.as_str(), graph.get(&self.write));
+        let unfinished = match innermost_loop(graph, write).filter(|_| ids.are_per_item()) {
+            // A row in review must not hold up the rows behind it.
+            Some(batches) => Unfinished::NextBatch(batches),
+            None if beside.list.is_some() && ids.are_rows() => Unfinished::Skip,
+            None => response::for_unfinished(graph, write),
+        };
+        // A group has one way out. A write with further connections stays between two groups, and Check takes the dead ends off Route.
+        let stays_outside = beside.list.is_none() && (own.has_error_output() || !graph.helpers(write).is_empty());
+        let columns = 4 + i64::from(stays_outside) + 3 * i64::from(beside.list.is_some());
+        row.canvas.make_room(row.next, columns, &graph.outputs(write).concat());
+        if let Some(each) = &beside.list {
+            let options = json!({"reset": format!("={{{{ !$json?.{FIELD}?.state }}}}")});
+            row.add(node(
+                each,
+                "splitInBatches",
+                3.0,
+                &json!({"batchSize": 1, "options": options}),
+            ));
+            row.canvas.connect(each, 1, &beside.claim, 0);
+        }
+        let mut claim = self.claim_node(beside);
+        if own["executeOnce"] == true {
+            claim["executeOnce"] = json!(true);
+        }
+        row.add(claim);
+        let goes_on = match unfinished {
+            Unfinished::NextBatch(_) => true,
+            _ => beside.list.is_some() && ids.are_rows(),
+        };
+        let is_dead_end = matches!(unfinished, Unfinished::Respond | Unfinished::Fail);
+        let dead_ends = &["failed", "unfinished"][..1 + usize::from(is_dead_end)];
+        let mut routes = ["new", "done", "unfinished"][..2 + usize::from(goes_on)].to_vec();
+        // The node that has the dead ends, and the output of the first.
+        let (fork, failed) = if stays_outside {
+            let state = format!("{dead_ends:?}.find(state => state === $json.{FIELD}?.state) ?? 'go on'");
+            let check = row.add(switch(
+                &format!("Check {write}"),
+                &state,
+                &[&["go on"], dead_ends].concat(),
+            ));
+            row.canvas.chain(&[&beside.claim, &check, &beside.route]);
+            (check, 1)
+        } else {
+            row.canvas.connect(&beside.claim, 0, &beside.route, 0);
+            routes.extend(dead_ends);
+            (beside.route.clone(), routes.len() - dead_ends.len())
+        };
+        row.add(by_state(&beside.route, &routes));
+        row.add_below(code_node(&beside.stop, "stop", &[("claim", &beside.claim)]), &fork);
+        row.canvas.connect(&beside.stop, 0, &beside.claim, 0);
+        row.canvas
+            .connect(&fork, failed, beside.list.as_ref().unwrap_or(&beside.stop), 0);
+        if unfinished == Unfinished::Respond {
+            let respond = row.add_below(response::unavailable(&format!("Unfinished {write}")), &fork);
+            row.canvas.connect(&fork, failed + 1, &respond, 0);
+        } else if unfinished == Unfinished::Fail {
+            row.canvas.connect(&fork, failed + 1, &beside.stop, 0);
+        }
+        let before = row.added.len();
+        self.add_write(row, graph, beside);
+        row.canvas.connect(&beside.route, 0, write, 0);
+        row.canvas
+            .connect(&beside.route, 1, beside.list.as_ref().unwrap_or(&beside.record), 0);
+        if own.has_error_output() {
+            record_errors_first(row.canvas, graph, write, &beside.record);
+        } else if !must_stop(own) && (beside.list.is_some() || !own.continues_on_error()) {
+            self.stop_after_record(row.canvas, graph, beside);
+        }
+        let last = match &beside.list {
+            Some(each) => self.end_list(row, beside, each),
+            None => beside.record.clone(),
+        };
+        let result = format!("Result {write}");
+        let result = match unfinished {
+            Unfinished::NextBatch(batches) if !stays_outside => {
+                let result = row.add(by_state(&result, &["done", "unfinished"]));
+                row.canvas.connect(&beside.route, 2, &result, 0);
+                row.canvas.connect(&result, 1, batches, 0);
+                result
+            }
+            _ => row.add(node(&result, "noOp", 1.0, &json!({}))),
+        };
+        match (unfinished, &beside.list) {
+            (Unfinished::NextBatch(batches), _) if stays_outside => row.canvas.connect(&beside.route, 2, batches, 0),
+            (Unfinished::Skip, Some(each)) if goes_on => row.canvas.connect(&beside.route, 2, each, 0),
+            _ => {}
+        }
+        row.canvas.connect(&last, 0, &result, 0);
+        let groups = match stays_outside {
+            true => vec![
+                self.group("claim", row.added[..before].to_vec()),
+                self.group("record", row.added[before + 1..].to_vec()),
+            ],
+            false => vec![self.group("once", row.added.clone())],
+        };
+        (result, groups)
+    }
+
+    /// Moves the write into the row, and adds Record behind it.
+    fn add_write(&self, row: &mut Row<'_>, graph: &Graph, beside: &Beside) {
+        let write = self.write.as_str();
+        let ((x, y), (old_x, _)) = (row.next, row.canvas.position(write));
+        let helpers = graph.helpers(write).into_iter();
+        for helper in helpers.flat_map(|helper| graph.reachable_from(helper)) {
+            let [left, top] = [0, 1].map(|axis| graph.get(helper)["position"][axis].as_i64().unwrap_or_default());
+            row.canvas
+                .edit(helper, |node| node["position"] = json!([left + x - old_x, top]));
+        }
+        // It leaves room for the connection that passes it.
+        row.canvas.edit(write, |node| node["position"] = json!([x, y - 96]));
+        row.next.0 += STEP;
+        row.added.push(write.to_owned());
+        row.add(self.record_node(graph.get(write), beside));
+        row.canvas.connect(write, 0, &beside.record, 0);
+    }
+
+    /// Lets a failure of the write be recorded, and then end the execution.
+    fn stop_after_record(&self, canvas: &mut Canvas, graph: &Graph, beside: &Beside) {
+        if !graph.get(&self.write).continues_on_error() {
+            canvas.edit(&self.write, |node| node["onError"] = json!("continueRegularOutput"));
+        }
+        // If the claim logic failed in its place, the error workflow would run for both executions.
+        canvas.edit(&beside.record, |node| node["onError"] = json!("continueErrorOutput"));
+        canvas.connect(&beside.record, 1, &beside.stop, 0);
+    }
+
+    /// Closes the loop of a list, and adds what follows its last item. Returns the node that gives its results.
+    fn end_list(&self, row: &mut Row<'_>, beside: &Beside, each: &str) -> String {
+        let write = self.write.as_str();
+        // Without an item, the loop would end early.
+        row.canvas.edit(write, |node| node["alwaysOutputData"] = json!(true));
+        let collect = row.add(code_node(&format!("Collect {write}"), "collect", &[]));
+        let sort = row.add(by_state(&format!("Sort {write}"), &["done", "failed"]));
+        // As the lower branch, it runs after the finished rows have gone on.
+        let stop = code_node(&format!("Stop list {write}"), "stop", &[("claim", &beside.claim)]);
+        let stop = row.add_below(stop, &sort);
+        row.canvas.chain(&[&beside.record, each, &collect, &sort]);
+        row.canvas.connect(&sort, 1, &stop, 0);
+        row.canvas.connect(&stop, 0, each, 0);
+        sort
+    }
+
+    fn group(&self, what: &str, nodes: Vec<String>) -> Group {
+        Group {
+            name: format!("{} ({what})", self.write),
+            description: "Added by ackdrop fix. A claim in a table keeps this write from being made twice.",
+            nodes,
+        }
+    }
+
+    fn rewrite_references(&self, canvas: &mut Canvas, graph: &Graph, beside: &Beside, exit: &str) {
         let write = self.write.as_str();
         // After a repeat, the write has not run, and its result comes from the claim.
         let (mut behind, mut next) = (
@@ -136,164 +338,17 @@ impl Claim {
             }
         }
         let is_reader = |reader: &str| behind.contains(reader) && !is_claim_node(graph.get(reader));
-        canvas.rewrite(is_reader, |text| with_reference(text, write, record));
-        // `$node[…]` and `$itemIndex` go by position, which changes when Route holds items back.
-        let position = format!("{}.all(0)[$itemIndex].pairedItem.item", reference(route));
-        canvas.rewrite(|node| node == write, |text| text.replace("$itemIndex", &position));
+        canvas.rewrite(is_reader, |text| with_reference(text, write, exit));
+        let Some(ids) = self.ids().filter(|_| beside.list.is_some()) else {
+            return;
+        };
+        // `$node[…]` goes by position. But the write gets one item at a time, and rows may be held back behind it.
+        let works_for_write = |node: &str| node == write || graph.root_of(node) == Some(write);
         for source in graph.upstream(write) {
-            // As before, it fails if that node has fewer items. `all()` would let the write go out without the value.
-            let item = format!("$item({position}).$node[{}]", literal(source));
-            canvas.rewrite(|node| node == write, |text| with_item(text, source, &item));
-            let is_row = |id: &EventId| id.is_per_item && graph.reachable_from(&id.source).contains(source);
-            if self.ids().is_some_and(|ids| ids.all.iter().any(is_row)) {
-                canvas.rewrite(is_reader, |text| {
-                    with_item(text, source, &format!("{}.item", reference(source)))
-                });
-            }
+            let (item, is_of_list) = (format!("{}.item", reference(source)), ids.has_several(graph, source));
+            let is_meant = |node: &str| is_of_list && (works_for_write(node) || (ids.are_rows() && is_reader(node)));
+            canvas.rewrite(is_meant, |text| with_item(text, source, &item));
         }
-    }
-
-    /// Adds Claim, Route and Record where the write was, and moves the write between them.
-    fn place(&self, canvas: &mut Canvas, graph: &Graph, beside: &Beside, routes_unfinished: bool) {
-        let write = self.write.as_str();
-        let (x, y) = canvas.position(write);
-        let helpers = graph
-            .helpers(write)
-            .into_iter()
-            .flat_map(|helper| graph.reachable_from(helper));
-        let helpers: Vec<_> = helpers.map(|helper| (helper, canvas.position(helper))).collect();
-        let item = match &self.jobs {
-            Jobs::Events(_) | Jobs::Executions => {
-                canvas.make_room((x, y), 3, &graph.outputs(write).concat());
-                ITEM
-            }
-            Jobs::ToolCalls { item, .. } => item,
-        };
-        let mut fields = self.claim_fields(beside.on_error);
-        // Only in this order does n8n finish the upper branch, which has the write, before it begins the lower one.
-        fields.extend((canvas.json["settings"]["executionOrder"] == "v1").then(|| ("canWait", "true".to_owned())));
-        canvas.add(call(&beside.claim, &fields, item), (x, y));
-        let states = &["new", "done", "unfinished"][..2 + usize::from(routes_unfinished)];
-        let route = switch(&beside.route, &format!("$json.{FIELD}?.state ?? 'new'"), states);
-        canvas.add(route, (x + STEP, y));
-        let record = call(&beside.record, &self.record_fields(graph.get(write), beside), ITEM);
-        canvas.add(record, (x + 3 * STEP, y));
-        // It leaves room for the connection that passes it.
-        canvas.edit(write, |node| node["position"] = json!([x + 2 * STEP, y - 96]));
-        for (helper, (x, y)) in helpers {
-            canvas.edit(helper, |node| node["position"] = json!([x + 2 * STEP, y]));
-        }
-    }
-
-    pub(super) fn ids(&self) -> Option<&EventIds> {
-        match &self.jobs {
-            Jobs::Events(ids) => Some(ids),
-            Jobs::Executions | Jobs::ToolCalls { .. } => None,
-        }
-    }
-
-    fn claim_fields(&self, on_error: &str) -> Vec<(&'static str, String)> {
-        let mut fields = vec![("step", literal("claim")), ("write", literal(&self.job))];
-        let round = ("round", "$runIndex".to_owned());
-        match &self.jobs {
-            Jobs::Events(ids) => {
-                fields.push(("id", ids.expression()));
-                // One event may pass the node several times, as in a loop. A row has its own id, whichever round it comes in.
-                fields.extend((!ids.are_per_item()).then_some(round));
-                fields.extend(ids.scope().map(|scope| ("from", scope)));
-            }
-            Jobs::Executions => fields.extend([("id", EXECUTION_ID.to_owned()), round]),
-            Jobs::ToolCalls { item, is_served } => {
-                fields.extend([
-                    ("id", "'call ' + $execution.id".to_owned()),
-                    ("from", format!("$json.{FIELD}.from")),
-                    ("isTool", "true".to_owned()),
-                ]);
-                if *is_served {
-                    fields.extend([
-                        (
-                            "digest",
-                            format!("JSON.stringify({item} ?? null).hash('sha256').slice(0, 12)"),
-                        ),
-                        ("holdMinutes", HOLD_MINUTES.to_string()),
-                    ]);
-                }
-            }
-        }
-        fields.extend(
-            self.safe_retries
-                .map(|time| ("keyMinutes", (time.as_secs() / 60).to_string())),
-        );
-        fields.extend([
-            ("onError", literal(on_error)),
-            ("stuckMinutes", AGE_LIMIT_MINUTES.to_string()),
-            ("run", "$runIndex".to_owned()),
-        ]);
-        fields
-    }
-
-    fn record_fields(&self, write: &Value, beside: &Beside) -> Vec<(&'static str, String)> {
-        let (route, has_error_output) = (reference(&beside.route), typed(write).has_error_output());
-        let mut failed = match has_error_output {
-            true => vec![
-                "$prevNode.outputIndex === 1".to_owned(),
-                format!("($prevNode.outputIndex === 0 && {})", is_error(write)),
-            ],
-            false => vec![is_error(write)],
-        };
-        // A node that fails as a whole passes its input on as if it had succeeded. These catch their errors, and may return their input.
-        if !matches!(service(write), "httpRequest" | "googleSheets" | "executeWorkflow") && !must_stop(write) {
-            // Only an item from the claim has an `index`. n8n 2.41 evaluates `[$itemIndex]?.json` to nothing.
-            failed.push(format!(
-                "($input.item.index !== undefined && JSON.stringify($json) === JSON.stringify({route}.all(0).at($itemIndex)?.json))"
-            ));
-        }
-        let results = format!("{}.all(0)", reference(name(write)));
-        // Files are not stored, so items that have some go on at once.
-        let has_files = or_null(&format!("{results}.some(item => item.binary)"));
-        let is_awaited =
-            format!("!$itemIndex && {route}.all(1).some(item => item.json.{FIELD}.job)\n    && !{has_files}");
-        let is_alone = match has_error_output {
-            true => format!("!$itemIndex && {}", or_null(&format!("{results}.length === 0"))),
-            false => "true".to_owned(),
-        };
-        let error =
-            "[$json?.error?.message, $json?.error, $json?.message].find(text => typeof text === 'string') ?? ''";
-        let status = "$json?.error?.httpCode ?? $json?.error?.status ?? $json?.error?.statusCode ?? null";
-        let mut fields = vec![
-            ("step", literal("record")),
-            ("write", literal(&self.job)),
-            ("run", format!("$node[{}].runIndex", literal(&beside.claim))),
-            ("onError", literal(beside.on_error)),
-            ("isAwaited", is_awaited),
-            ("failed", failed.join("\n    || ")),
-            ("error", error.to_owned()),
-            ("status", status.to_owned()),
-            ("isAlone", is_alone),
-            (
-                "sent",
-                format!("$itemIndex ? null : {route}.all(0).map(item => item.pairedItem.item)"),
-            ),
-            ("from", or_null(&format!("{route}.item.pairedItem.item"))),
-        ];
-        let flags = [
-            ("retries", typed(write).retries()),
-            ("comesOnce", matches!(self.jobs, Jobs::Executions)),
-        ];
-        let flags = flags.into_iter().filter(|(_, holds)| *holds);
-        fields.extend(flags.map(|(name, _)| (name, "true".to_owned())));
-        if let Some([field, value]) = &self.decline_field {
-            let (field, value) = (literal(field), literal(value));
-            fields.push((
-                "isDeclined",
-                format!("($json?.body ?? $json ?? {{}})[{field}] === {value}"),
-            ));
-        }
-        if let Some(kept) = &self.kept {
-            let names: Vec<_> = kept.iter().map(|field| literal(field)).collect();
-            fields.push(("kept", format!("[{}]", names.join(", "))));
-        }
-        fields
     }
 }
 
@@ -310,61 +365,4 @@ fn record_errors_first(canvas: &mut Canvas, graph: &Graph, write: &str, record: 
     }
     canvas.connect(write, 1, record, 0);
     canvas.output(write, 1).rotate_right(1);
-}
-
-/// Returns the JavaScript for whether an item is what a node gives for its error. n8n knows only the usual form, and takes the others for
-/// results. Some nodes, such as Zoom's, leave `error` undefined.
-fn is_error(node: &Value) -> String {
-    let own: &[&str] = match service(node) {
-        "discord" => &["description"],
-        "salesforce" => &["description", "httpCode", "errorCode", "fields"],
-        "databricks" => &["catalog", "schema", "volume", "filePath"],
-        "gSuiteAdmin" => return format!("Object.keys({ITEM}).join() === 'message,description'"),
-        _ => &[],
-    };
-    let fields = ["error", "message", "details"].iter().chain(own);
-    let fields: Vec<_> = fields.map(|field| literal(field)).collect();
-    format!(
-        "(Object.keys({ITEM}).includes('error') && (!!$json.error || $json.error === undefined)\n    \
-         && Object.keys($json).every(key => [{}].includes(key)))",
-        fields.join(", ")
-    )
-}
-
-/// Guards an expression that fails if an item is not paired, or if `all()` meets the error of a broken connection.
-fn or_null(expression: &str) -> String {
-    format!("(() => {{ try {{ return {expression}; }} catch (error) {{ return null; }} }})()")
-}
-
-/// Returns whether only a stop shows that a node has failed, because it may give its input back after a success, too, or its error in no
-/// usual form. A model's node knows no single items.
-pub(super) fn must_stop(node: &Value) -> bool {
-    let unclear = [
-        "code",
-        "redis",
-        "ftp",
-        "mqtt",
-        "postgres",
-        "mySql",
-        "microsoftSql",
-        "supabase",
-        "mongoDb",
-        "snowflake",
-        "awsSqs",
-        "beeminder",
-        "iterable",
-        "ldap",
-    ];
-    unclear.contains(&service(node)) || kind(node).contains("langchain")
-}
-
-/// Returns the Loop Over Items whose body has a node.
-fn innermost_loop<'f>(graph: &'f Graph, write: &str) -> Option<&'f str> {
-    let loops = graph
-        .nodes
-        .iter()
-        .filter(|node| service(node) == "splitInBatches")
-        .map(Node::name);
-    let around: Vec<_> = loops.filter(|batches| graph.reaches(write, batches)).collect();
-    graph.upstream(write).into_iter().find(|node| around.contains(node))
 }

@@ -1,12 +1,15 @@
 //! The id by which a repair knows an event again. A wrong one swallows real events, so only a clear one is chosen unasked.
 
+use serde_json::Value;
+
 use super::canvas::{name, service};
-use super::expressions::{literal, reference};
+use super::expressions::{accessor, literal, reference};
 use super::given_id::{GivenId, UNSTABLE};
+use super::lists::Way;
 use crate::drill::wording::{and, distinct, in_quotes};
-use crate::n8n::analysis::{ABSENT, Guards, access, is_fork, uses_server};
-use crate::n8n::model::{FieldReference, Node, Step, TriggerKind, field_references, list, text};
-use crate::n8n::prepare::{conditions, is_id_word, read_paths, required_fields};
+use crate::n8n::analysis::{Guards, access, is_fork, paths_in, uses_server};
+use crate::n8n::model::{FieldReference, Graph, Node, Step, TriggerKind, field_references, list, text};
+use crate::n8n::prepare::{is_id_word, read_paths};
 use crate::terminal::printable;
 use crate::text::name_words;
 
@@ -43,12 +46,27 @@ pub(super) struct EventId {
     pub(super) expression: String,
     /// Whether one execution handles several events, such as the rows of a sheet.
     pub(super) is_per_item: bool,
+    /// The node that makes several items of one event or row.
+    pub(super) splitter: Option<String>,
+    /// Whether the write may get several items at once.
+    pub(super) is_list: bool,
+}
+
+/// What lacks an id.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Unnamed {
+    Event,
+    /// A record that this node reads, and that something outside the file may make due again.
+    Row(String),
+    /// An item of the list that this node gives.
+    Item(String),
 }
 
 /// Why there is no id.
 #[derive(Clone, Debug)]
 pub(crate) struct UnclearId {
     pub(crate) trigger: String,
+    pub(crate) unnamed: Unnamed,
     /// The JavaScript for the item that `$json` stands for.
     item: String,
     /// Values for `--id`.
@@ -104,16 +122,16 @@ impl EventIds {
     /// Names the fields of the ids for a person: `body.order of "Order"`.
     pub(super) fn description(&self) -> String {
         let field = |read: FieldReference| {
-            let path = printable(accessor(&read.path).trim_start_matches('.'));
+            let path = printable(accessor(&read.path, false).trim_start_matches('.'));
             read.node
                 .map_or_else(|| path.clone(), |node| format!("{path} of {}", in_quotes(&node)))
         };
         let one = |id: &EventId| {
             let fields = distinct(field_references(&id.expression.as_str().into()).into_iter().map(field));
-            if fields.is_empty() {
-                printable(&id.expression)
-            } else {
-                and(&fields)
+            let periods = GivenId(id.expression.clone()).periods();
+            match [fields, periods].concat() {
+                parts if parts.is_empty() => printable(&id.expression),
+                parts => and(&parts),
             }
         };
         self.all.iter().map(one).collect::<Vec<_>>().join(" or ")
@@ -121,6 +139,22 @@ impl EventIds {
 
     pub(super) fn are_per_item(&self) -> bool {
         self.all.iter().all(|id| id.is_per_item)
+    }
+
+    pub(super) fn is_list(&self) -> bool {
+        self.all.iter().any(|id| id.is_list)
+    }
+
+    /// Returns whether each item is a job of its own, which need not wait for the others.
+    pub(super) fn are_rows(&self) -> bool {
+        self.all.iter().all(|id| id.is_per_item && id.splitter.is_none())
+    }
+
+    /// Returns whether the items of the write may come from different items of a node.
+    pub(super) fn has_several(&self, graph: &Graph, node: &str) -> bool {
+        let first_list = |id: &EventId| id.is_per_item.then(|| id.source.clone()).or(id.splitter.clone());
+        let mut lists = self.all.iter().filter_map(first_list);
+        lists.any(|list| graph.reachable_from(&list).contains(node))
     }
 }
 
@@ -145,147 +179,134 @@ pub(super) fn list_of_events<'g>(
 }
 
 /// Finds the id of the events of a trigger at a write.
-pub(super) fn find(
-    guards: Guards<'_>,
-    (trigger, trigger_kind): (&str, TriggerKind),
-    write: &str,
-    given: Option<&GivenId>,
-) -> Result<EventId, UnclearId> {
+pub(super) fn find(way: Way<'_>, trigger_kind: TriggerKind, given: Option<&GivenId>) -> Result<EventId, UnclearId> {
+    let Way { guards, trigger, .. } = way;
     let has_no_event = has_no_event(guards, (trigger, trigger_kind));
     let is_per_item = has_no_event || trigger_kind == TriggerKind::Poller;
-    let source = if is_per_item {
-        list_of_events(guards, (trigger, trigger_kind), write)
-    } else {
-        Some(trigger)
-    };
-    // Rows that nothing marks as done for good may be meant for further ticks.
-    let is_once = !has_no_event || source.is_some_and(|list| guards.reads_state(list) && !may_come_again(guards, list));
+    let source = if is_per_item { way.rows } else { Some(trigger) };
     // `first()` needs no pairing of items, which many scripts break.
     let item = |source: &str| reference(source) + if is_per_item { ".item" } else { ".first()" };
-    let unclear = |candidates| UnclearId {
+    let unclear = |unnamed, candidates| UnclearId {
         trigger: trigger.to_owned(),
+        unnamed,
         item: item(source.unwrap_or(trigger)),
         candidates,
     };
+    let splitter = way.splitter(given);
     let id = |source: &str, given: &GivenId| EventId {
         trigger: trigger.to_owned(),
         source: source.to_owned(),
         expression: given.at(&item(source)),
         is_per_item,
+        splitter: splitter.map(str::to_owned),
+        is_list: way.is_list(splitter),
     };
-    let Some(node) = source.and_then(|source| guards.graph.node(source)) else {
+    let node = source.and_then(|source| guards.graph.node(source));
+    if let Some(list) = splitter.filter(|list| !given.is_some_and(|id| id.reads_item_of(guards.graph, list))) {
+        let of_event = node.and_then(|node| candidates(guards, node).into_iter().next());
+        let start = of_event.map_or_else(String::new, |script| format!("{{{{ {script} }}}}-"));
+        let own = candidates(guards, guards.graph.get(list)).into_iter();
+        let own = own.map(|script| format!("{start}{{{{ {} }}}}", GivenId(script).at(&(reference(list) + ".item"))));
+        return Err(unclear(Unnamed::Item(list.to_owned()), own.collect()));
+    }
+    let Some(node) = node else {
         if let Some(given) = given.filter(|given| !given.0.contains("$json")) {
             return Ok(id(trigger, given));
         }
         let of_node = |node: &str| {
-            let paths = read_paths(guards.graph, node)
-                .into_iter()
-                .filter(|path| names_something(path));
-            paths
-                .map(|path| format!("{}.json{}", item(node), accessor(&path)))
-                .collect::<Vec<_>>()
+            let paths = varying_paths(guards.graph, node).into_iter();
+            let paths = paths.filter(|path| names_something(path));
+            let scripts = paths.map(|path| GivenId(script(&path)).at(&item(node)));
+            scripts.collect::<Vec<_>>()
         };
-        return Err(unclear(
-            guards.graph.upstream(write).into_iter().flat_map(of_node).collect(),
-        ));
+        let upstream = guards.graph.upstream(way.write).into_iter();
+        return Err(unclear(Unnamed::Event, upstream.flat_map(of_node).collect()));
     };
-    if let Some(own) = given.cloned().or_else(|| usual(guards, node).filter(|_| is_once)) {
-        return Ok(id(name(node), &own));
+    let of_service = node.row().event_id.clone().filter(|_| !has_no_event).map(GivenId);
+    match given.cloned().or(of_service) {
+        Some(own) => Ok(id(name(node), &own)),
+        // Only the owner knows whether a record can be due a second time.
+        None if is_per_item => Err(unclear(Unnamed::Row(name(node).to_owned()), candidates(guards, node))),
+        None => match only_clear(guards.graph, name(node)) {
+            Some(own) => Ok(id(name(node), &own)),
+            None => Err(unclear(Unnamed::Event, candidates(guards, node))),
+        },
     }
-    let paths = read_paths(guards.graph, name(node));
-    let script = |path: &Vec<Step>| format!("$json{}", accessor(path));
-    let clear: Vec<_> = paths.iter().filter(|path| names_event(path)).collect();
-    // Behind a schedule, a status is the mark.
+}
+
+fn script(path: &[Step]) -> String {
+    format!("$json{}", accessor(path, false))
+}
+
+/// Returns the one field that names an event, if no other field tells several events about one thing apart.
+fn only_clear(graph: &Graph, trigger: &str) -> Option<GivenId> {
+    let paths = read_paths(graph, trigger);
     let tells_apart = |path: &Vec<Step>| {
-        let words: Vec<_> = path_words(path).collect();
-        let has = |known: &[&str], words: &[String]| words.iter().any(|word| known.contains(&word.as_str()));
-        (names_something(path) && !has(&PARTY_WORDS, &words)) || (!has_no_event && has(&KIND_WORDS, &last_words(path)))
+        (names_something(path) && !path_words(path).any(|word| PARTY_WORDS.contains(&word.as_str()))) || is_kind(path)
     };
-    let is_whole = |id: &Vec<Step>| {
-        last_words(id)[0] == "idempotency" || !paths.iter().any(|path| path != id && tells_apart(path))
-    };
-    match clear[..] {
-        // The rows of one order may come in different ticks.
-        [only] if is_once && is_whole(only) && has_no_event && service(node) == "googleSheets" => Ok(id(
-            name(node),
-            &GivenId(format!("{} + ' in row ' + $json.row_number", script(only))),
-        )),
-        [only] if is_once && is_whole(only) => Ok(id(name(node), &GivenId(script(only)))),
-        _ => {
-            let mut candidates: Vec<_> = paths.iter().filter(|path| names_something(path)).collect();
-            if candidates.is_empty() {
-                let is_unstable =
-                    |script: &str| UNSTABLE.iter().chain(&["row_number"]).any(|word| script.contains(word));
-                candidates = paths.iter().filter(|path| !is_unstable(&script(path))).collect();
-            }
-            candidates.sort_by_key(|path| !names_event(path));
-            Err(unclear(candidates.into_iter().map(script).collect()))
-        }
-    }
+    let mut clear = paths.iter().filter(|path| names_event(path));
+    let only = clear.next().filter(|_| clear.next().is_none())?;
+    let is_whole = last_words(only)[0] == "idempotency" || !paths.iter().any(|path| path != only && tells_apart(path));
+    (is_whole && !is_fixed(graph, trigger, only)).then(|| GivenId(script(only)))
 }
 
-/// Returns the id that a service gives to each of its events or records, or the column by which the workflow marks a row.
-fn usual(guards: Guards<'_>, node: &Node) -> Option<GivenId> {
-    if let Some(script) = &node.row().event_id {
-        return Some(GivenId(script.clone()));
+fn is_kind(path: &[Step]) -> bool {
+    last_words(path).iter().any(|word| KIND_WORDS.contains(&word.as_str()))
+}
+
+/// Returns what may identify the items of a node, the likeliest first.
+fn candidates(guards: Guards<'_>, node: &Node) -> Vec<String> {
+    let paths = varying_paths(guards.graph, name(node));
+    let mut found: Vec<_> = paths.iter().filter(|path| names_something(path)).cloned().collect();
+    found.sort_by_key(|path| !names_event(path));
+    // The workflow finds a row again by these columns.
+    let keys = guards
+        .graph
+        .nodes_named(guards.writers(node.name()))
+        .flat_map(|update| {
+            let filters = list(&update.parameters()["filters"]["conditions"]).map(|one| text(&one["keyName"]));
+            let columns = list(&update.parameters()["columns"]["matchingColumns"]).map(text);
+            columns.chain(filters).map(|column| vec![Step::Field(column)])
+        });
+    found.splice(..0, keys.filter(|key| paths.contains(key)));
+    let of_service = node.row().event_id.clone();
+    if found.is_empty() && of_service.is_none() {
+        found = paths;
     }
-    let updates = guards.graph.nodes_named(guards.writers(node.name()));
-    let columns = updates.flat_map(|update| {
-        let filters = list(&update.parameters()["filters"]["conditions"]).map(|one| text(&one["keyName"]));
-        list(&update.parameters()["columns"]["matchingColumns"])
-            .map(text)
-            .chain(filters)
+    distinct(of_service.into_iter().chain(found.iter().map(|path| script(path))))
+}
+
+/// Returns the fields that the workflow reads of a node, without those that are alike in many items or differ in a repeat.
+fn varying_paths(graph: &Graph, node: &str) -> Vec<Vec<Step>> {
+    let mut paths = read_paths(graph, node);
+    paths.retain(|path| {
+        // The number of a row is another row's once one above it is deleted.
+        let is_unstable = UNSTABLE
+            .iter()
+            .chain(&["row_number"])
+            .any(|word| script(path).contains(word));
+        !is_unstable && (names_something(path) || !is_kind(path)) && !is_fixed(graph, node, path)
     });
-    // The number of a row is another row's once one above it is deleted.
-    let path = columns
-        .filter(|column| column != "row_number")
-        .map(|column| vec![Step::Field(column)])
-        .find(|path| names_event(path))?;
-    Some(GivenId(format!("$json{}", accessor(&path))))
+    paths
 }
 
-/// Returns whether a marked row may be due again, because its mark is computed, such as a date or a count, and is not just tested for empty.
-fn may_come_again(guards: Guards<'_>, reader: &str) -> bool {
-    let graph = guards.graph;
-    let Some(own) = graph.node(reader) else { return false };
-    let filters = graph
-        .reachable_from(reader)
-        .into_iter()
-        .filter_map(|node| graph.node(node));
-    let filters = filters.filter(|node| name(node) == reader || is_fork(node) || service(node) == "code");
-    let filters: String = filters
-        .map(|node| node.parameters().to_string().to_lowercase())
-        .collect();
-    let mut wanted = conditions(own);
-    wanted.extend(
-        required_fields(graph, reader, &|_| true)
-            .as_object()
-            .cloned()
-            .unwrap_or_default(),
-    );
-    let columns = |update: &Node| {
-        let parameters = update.parameters();
-        let keys: Vec<_> = list(&parameters["columns"]["matchingColumns"]).map(text).collect();
-        let mapped = parameters["columns"]["value"]
-            .as_object()
-            .into_iter()
-            .flatten()
-            .map(|(column, value)| (column.clone(), value.to_string()));
-        let listed =
-            list(&parameters["fieldsUi"]["fieldValues"]).chain(list(&parameters["propertiesUi"]["propertyValues"]));
-        let listed = listed.map(|field| (text(&field["fieldId"]) + &text(&field["key"]), field.to_string()));
-        mapped
-            .chain(listed)
-            .filter(|(column, _)| !keys.contains(column) && column != "id")
-            .collect::<Vec<_>>()
-    };
-    let updates = guards.writers(name(own)).filter_map(|writer| graph.node(writer));
-    updates.flat_map(columns).any(|(column, value)| {
-        let is_tested = filters.contains(&column.split('|').next().unwrap_or_default().to_lowercase());
-        let wants_empty = wanted
-            .get(&column)
-            .is_some_and(|value| value.is_null() || value == "" || value == ABSENT);
-        value.contains("{{") && is_tested && !wants_empty
+/// Returns whether a fork tests that a field of a node's item equals a fixed text.
+fn is_fixed(graph: &Graph, node: &str, path: &[Step]) -> bool {
+    fn compared<'v>(value: &'v Value, found: &mut Vec<&'v Value>) {
+        let (left, right, operation) = match value.get("leftValue") {
+            Some(left) => (left, text(&value["rightValue"]), text(&value["operator"]["operation"])),
+            None => (&value["value1"], text(&value["value2"]), text(&value["operation"])),
+        };
+        let is_equality = matches!(operation.as_str(), "" | "equal" | "equals");
+        found.extend((is_equality && !right.is_empty() && !right.contains("{{")).then_some(left));
+        let parts = value.as_object().into_iter().flat_map(|all| all.values());
+        parts.chain(list(value)).for_each(|part| compared(part, found));
+    }
+    graph.nodes.iter().filter(|fork| is_fork(fork)).any(|fork| {
+        let mut found = Vec::new();
+        compared(fork.parameters(), &mut found);
+        let mut reads = found.into_iter().flat_map(field_references);
+        reads.any(|read| paths_in(graph, fork.name(), &read, node).iter().any(|own| own == path))
     })
 }
 
@@ -337,20 +358,6 @@ fn path_words(path: &[Step]) -> impl Iterator<Item = String> {
         Step::Field(name) if !["body", "query", "headers", "fields"].contains(&name.as_str()) => name_words(name),
         _ => Vec::new(),
     })
-}
-
-/// Writes a path as JavaScript.
-fn accessor(path: &[Step]) -> String {
-    let step = |step: &Step| match step {
-        Step::Field(name)
-            if name.starts_with(char::is_alphabetic) && name.chars().all(|c| c.is_alphanumeric() || c == '_') =>
-        {
-            format!(".{name}")
-        }
-        Step::Field(name) => format!("[{}]", literal(name)),
-        Step::Element => "[0]".to_owned(),
-    };
-    path.iter().map(step).collect()
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Writes and rewrites the parts of n8n's expressions that name a node.
 
-use crate::n8n::model::NODE_ACCESSORS;
+use crate::n8n::model::{NODE_ACCESSORS, Step};
 
 /// Returns the expression for a node, with any name.
 pub(super) fn reference(name: &str) -> String {
@@ -15,6 +15,26 @@ pub(super) fn literal(text: &str) -> String {
         .replace('\n', "\\n")
         .replace('\r', "\\r");
     format!("'{}'", escaped.replace("}}", "}\\x7d"))
+}
+
+/// Writes a path as JavaScript. With `may_lack`, it gives nothing in place of an error if a part is missing.
+pub(super) fn accessor(path: &[Step], may_lack: bool) -> String {
+    let is_plain =
+        |name: &str| name.starts_with(char::is_alphabetic) && name.chars().all(|c| c.is_alphanumeric() || c == '_');
+    let step = |(at, step): (usize, &Step)| {
+        let mark = if may_lack && at > 0 { "?." } else { "" };
+        match step {
+            Step::Field(name) if is_plain(name) => format!("{}.{name}", mark.trim_end_matches('.')),
+            Step::Field(name) => format!("{mark}[{}]", literal(name)),
+            Step::Element => format!("{mark}[0]"),
+        }
+    };
+    path.iter().enumerate().map(step).collect()
+}
+
+/// Guards an expression that fails if a node has not run, or if an item is not paired.
+pub(super) fn or_null(expression: &str) -> String {
+    format!("(() => {{ try {{ return {expression}; }} catch (error) {{ return null; }} }})()")
 }
 
 /// Lets an expression or a script read the items of another node in the place of one. Its parameters are still read where they are.

@@ -11,8 +11,8 @@ use crate::n8n::model::{FieldReference, Graph, field_references, text};
 
 /// The JavaScript for what a key is made of if it must hold only for the retries of one execution.
 pub(super) const KEY_OF_EXECUTION: &str = "[$workflow.id, $execution.id, $runIndex, $itemIndex].join('/')";
-/// The same for a write with a claim, which gives each item its job, its position and the number of its attempt.
-pub(super) const KEY_OF_CLAIM: &str = "$input.item.index";
+/// The same for a write with a claim, which gives each item its job and the number of its attempt.
+pub(super) const KEY_OF_CLAIM: &str = "($input.item.index ?? {}).key";
 
 /// Returns the node with a key in this header, or nothing if it cannot send one. The key is a hash in the form of a UUID, which fits
 /// every provider.

@@ -6,14 +6,15 @@ use serde_json::{Value, json};
 
 use super::canvas::{Canvas, Point, STEP, elements, field, name, node, short_kind};
 use super::expressions::{literal, reference};
+use super::groups::{self, Group};
 use super::parameters::{call, equals, stop, switch};
-use super::tables::{ClaimTable, FIND, FIND_TABLE};
-use crate::n8n::model::{AGE_LIMIT_MINUTES, FIELD, Graph, Node, list, uses_claims};
+use super::scripts::code_node;
+use super::tables::{ClaimTable, FIND_TABLE};
+use crate::n8n::model::{AGE_LIMIT_MINUTES, FIELD, Graph, is_claims_entry, list, uses_claims};
 
 pub(super) const ROW: i64 = 192;
 /// The height of the note's text above the nodes.
-const TEXT_HEIGHT: i64 = 224;
-const SCRIPTS: &str = include_str!("scripts.js");
+const TEXT_HEIGHT: i64 = 368;
 
 /// The time between two scheduled sweeps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,23 +54,19 @@ pub(super) fn add(canvas: &mut Canvas, table: &ClaimTable, interval: SweepInterv
     let (left, bottom) = canvas.corner();
     let top = bottom + ROW;
     let at = |column: i64, row: i64| (left + 48 + column * STEP, top + TEXT_HEIGHT + row * ROW);
-    let (calls, output) = entry(canvas, at(0, 0));
-    let [plan, find, tables] = ["Plan updates", FIND, FIND_TABLE].map(|name| canvas.free_name(name));
-    let nodes = table.nodes(&reference(&plan), &reference(&tables));
-    let script = |name: &str, function: &str| {
-        let code = script_of(function).replace("$('{calls}').all(0)", &format!("$('{{calls}}').all({output})"));
-        let code = [("{calls}", &calls), ("{plan}", &plan), ("{find}", &find)]
-            .into_iter()
-            .fold(code, |code, (place, name)| {
-                code.replace(&format!("$('{place}')"), &reference(name))
-            });
-        node(name, "code", 2.0, &json!({"jsCode": code}))
-    };
+    let (trigger, output) = entry(canvas, at(0, 0));
+    let [calls, plan, decide, tables] =
+        ["Claim or sweep", "Plan updates", "Decide", FIND_TABLE].map(|name| canvas.free_name(name));
+    let nodes = table.nodes(&reference(&tables));
+    let names = [("calls", &*calls), ("plan", &plan), ("decide", &decide)];
+    let sweeper = add_row(canvas, [interval.trigger()], at(0, 1));
+    // A group may have only one way in.
+    let first = [node(&calls, "noOp", 1.0, &json!({}))].into_iter().chain(nodes.open);
     let fork = switch("Stuck, job or sweep?", "$json.next", &["stuck", "job", "sweep"]);
-    let first = [interval.trigger()].into_iter().chain(nodes.open);
-    let first = add_row(canvas, first.chain([script(&plan, "plan"), fork]), at(0, 2));
-    let (fork, column) = (&first[first.len() - 1], columns(&first));
-    canvas.connect(&calls, output, &first[1], 0);
+    let first = add_row(canvas, first.chain([code_node(&plan, "plan", &names), fork]), at(1, 1));
+    let (fork, column) = (&first[first.len() - 1], 1 + columns(&first));
+    canvas.connect(&trigger, output, &calls, 0);
+    canvas.connect(&sweeper[0], 0, &calls, 0);
 
     // It stands above the others and so runs first, because the caller gets the items of the last node.
     let mut start = call("Start a sweep", &[("step", literal("sweep"))], "null");
@@ -77,29 +74,34 @@ pub(super) fn add(canvas: &mut Canvas, table: &ClaimTable, interval: SweepInterv
     let message = format!(
         "=Please review: {{{{ $input.all().map(row => row.json.job).join('; ') }}}}. Look at the service whether each took effect. \
          In the table {}, set its state to done if it did, and to retry if not. Then send the event again, or wait for the schedule.",
-        table.name
+        nodes.name
     );
+    let update = nodes.find.into_iter().chain([code_node(&decide, "decide", &names)]);
     let sweep = nodes.sweep.into_iter().chain([stop("Ask for review", &message)]);
     let rows = [
         add_row(canvas, [start], at(column, 1)),
-        add_row(canvas, nodes.update, at(column, 2)),
+        add_row(canvas, update.chain(nodes.update), at(column, 2)),
         add_row(canvas, sweep, at(column, 3)),
     ];
     for (output, row) in rows.iter().enumerate() {
         canvas.connect(fork, output, &row[0], 0);
     }
-    let end = column + columns(&rows[1]);
     let last = [
         node("Join calls and rows", "merge", 3.0, &json!({})),
-        script("Reply to caller", "reply"),
+        code_node("Reply to caller", "reply", &names),
     ];
-    let last = add_row(canvas, last, at(end, 0));
+    let last = add_row(canvas, last, at(column + columns(&rows[1]), 0));
     // n8n pairs the reply's items with the caller's by way of the first input.
-    canvas.connect(&calls, output, &last[0], 0);
+    canvas.connect(&calls, 0, &last[0], 0);
     canvas.connect(&rows[1][rows[1].len() - 1], 0, &last[0], 1);
+    let group = Group {
+        name: "Claim logic".to_owned(),
+        description: "Added by ackdrop fix. It keeps the table of claims for all writes, and asks a person to review stuck jobs.",
+        nodes: [first, rows.concat(), last].concat(),
+    };
+    groups::add(canvas, &[], vec![group]);
 
-    let note =
-        json!({"content": note(table), "width": (end + 2) * STEP + 32, "height": TEXT_HEIGHT + 4 * ROW, "color": 7});
+    let note = json!({"content": note(table), "width": 5 * STEP, "height": TEXT_HEIGHT - 48, "color": 7});
     canvas.add(
         node(&canvas.free_name("About claims"), "stickyNote", 1.0, &note),
         (left, top),
@@ -110,45 +112,25 @@ fn columns(row: &[String]) -> i64 {
     i64::try_from(row.len()).unwrap_or_default()
 }
 
-/// Returns whether a workflow has the claim logic of e21226d9, with which today's claims do not work.
+/// Returns whether a workflow has the claim logic of an earlier release, with which today's claims do not work.
 pub(super) fn is_outdated(graph: &Graph) -> bool {
-    graph.nodes.iter().any(uses_claims) && !graph.nodes.iter().any(|node| node.mentions("stuckMinutes"))
+    graph.nodes.iter().any(uses_claims) && !graph.nodes.iter().any(|node| node.mentions("function decideClaim("))
 }
 
 /// Returns the node and output that give the claim logic its calls, and a place behind them.
 pub(super) fn source_of_calls(canvas: &Canvas) -> Option<(String, usize, Point)> {
     let graph = Graph::new("", &canvas.json);
-    let leads_to_table = |next: &Vec<&str>| graph.nodes_named(next.iter().copied()).any(uses_claims);
-    let is_join = |node: &Node| node.is("merge") && graph.nodes_named(graph.before(node.name())).any(uses_claims);
-    let join = graph.nodes.iter().find(|node| is_join(node))?;
-    let source = graph
-        .nodes_named(graph.before(join.name()))
-        .find(|node| !uses_claims(node))?;
-    let output = graph.outputs(source.name()).iter().position(leads_to_table)?;
-    let create = graph.successors(source.name()).find(|node| uses_claims(node))?;
-    let (x, y) = canvas.position(create.name());
-    Some((source.name().to_owned(), output, canvas.place_below((x, y - 3 * ROW))))
-}
-
-/// Returns the lines of a function of `scripts.js`, without its types.
-fn lines_of(start: &str) -> Vec<&'static str> {
-    let lines = SCRIPTS.lines().skip_while(|line| !line.starts_with(start));
-    let lines = lines.take_while(|line| *line != "}");
-    lines.filter(|line| !line.contains("/** @type")).collect()
-}
-
-/// Returns the body of an exported function of `scripts.js`, behind the functions that it needs. Those follow it in the file.
-fn script_of(function: &str) -> String {
-    let start = format!("export function {function}(");
-    let behind = SCRIPTS.lines().skip_while(|line| !line.starts_with(&start)).skip(1);
-    let helpers = behind
-        .take_while(|line| !line.starts_with("export "))
-        .filter(|line| line.starts_with("function "));
-    let helpers = helpers.map(|start| lines_of(start).join("\n") + "\n}\n\n");
-    let body = lines_of(&start).into_iter().skip(1);
-    helpers
-        .chain(body.map(|line| line.get(2..).unwrap_or_default().to_owned() + "\n"))
-        .collect()
+    let entry = graph.names().find(|node| is_claims_entry(&graph, node))?;
+    let mut sources = graph.nodes.iter().filter(|node| !node.is("scheduleTrigger"));
+    let (source, output) = sources.find_map(|node| {
+        let output = graph
+            .outputs(node.name())
+            .iter()
+            .position(|next| next.contains(&entry))?;
+        Some((node.name().to_owned(), output))
+    })?;
+    let (x, y) = canvas.position(entry);
+    Some((source, output, (x, y - ROW)))
 }
 
 /// Adds connected nodes from left to right, and returns their names.
@@ -223,14 +205,14 @@ fn note(table: &ClaimTable) -> String {
     format!(
         "## Claims: each write happens once\n\
          Added by `ackdrop fix`. Before a write, **Claim …** takes its job in {}. After it, **Record …** marks the job `done`, `retry` if \
-         the service refused it, or `review` if it may have taken effect. A repeated event gets the stored result. Jobs are kept for {} \
-         days.\n\n\
+         the service refused it, or `review` if it may have taken effect. A repeated event gets the stored result, and fails if its values \
+         are others. Jobs are kept for {} days.\n\n\
          A sweep moves a job that is unfinished after {AGE_LIMIT_MINUTES} minutes to `review`, and fails with the list of such jobs. Any \
          later event starts one, and so does **Sweep claims**. Set an error workflow, so that a person is told. A sweep resends nothing.\n\n\
          **To resume a job in review**\n\
          1. Look at the service whether the write took effect.\n\
-         2. In each row of the job, set `state` to `done` if it did, and to `retry` if not. Items that have a result are not written again.\n\
-         3. Send the event again, or wait for the schedule.",
+         2. In each row of the job, set `state` to `done` if it did, and to `retry` if not.\n\
+         3. Press *Retry* in the failed execution, send the event again, or wait for the schedule.",
         table.title(),
         table.kept_days
     )

@@ -1,20 +1,22 @@
 //! Chooses the smallest repair for each write.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::json;
-use twox_hash::XxHash3_128;
 
 use super::assembly::Assembly;
 use super::canvas::{Canvas, name, typed};
 use super::claim::{Claim, HOLD_MINUTES, Jobs};
 use super::dependence::stale_result;
 use super::event_id::{self, EventId, EventIds};
-use super::given_id::{self, GivenId};
+use super::given_id::GivenIds;
 use super::in_place::{self, KEY_OF_CLAIM, KEY_OF_EXECUTION};
+use super::lists::Way;
 use super::response::still_waits;
+use super::table_name::TableName;
 use super::tools::MovedTool;
+use super::values;
 use super::{Findings, ProviderKey, Repair, RepairError, RepairOptions, RepeatedWrite, Repetition, Site, UnclearId};
 use crate::drill::wording::{in_quotes, time_span};
 use crate::n8n::analysis::{Guards, WorkflowSet, access, is_fork};
@@ -26,8 +28,7 @@ struct Planner<'p> {
     workflow: usize,
     guards: Guards<'p>,
     repeated: &'p [RepeatedWrite],
-    /// The id that the user has given for each trigger.
-    given: BTreeMap<&'p str, &'p GivenId>,
+    given: GivenIds<'p>,
     plan: Assembly,
 }
 
@@ -43,30 +44,32 @@ impl WorkflowSet {
         options: &RepairOptions,
     ) -> Result<Repair, RepairError> {
         let graph = self.graph(workflow);
-        let identity = json!([
-            graph.name,
-            graph.id,
-            graph
-                .nodes
-                .iter()
-                .map(|node| [&node["name"], &node["id"]])
-                .collect::<Vec<_>>()
-        ]);
         let guards = Guards {
             graph,
             types: &self.types,
         };
+        let is_unclear = |one: &RepeatedWrite| {
+            let (way, trigger_kind) = self.way(guards, &one.site, &one.splitters);
+            event_id::find(way, trigger_kind, None).is_err()
+        };
+        let given = GivenIds::new(graph, repeated, &options.ids, &is_unclear)?;
+        for Site { trigger, node, .. } in repeated.iter().map(|one| &one.site) {
+            let has_period = given.get(trigger, node).is_some_and(|id| !id.periods().is_empty());
+            if has_period && self.trigger_kind(graph.get(trigger)) != TriggerKind::Schedule {
+                return Err(RepairError::PeriodWithoutSchedule(trigger.clone()));
+            }
+        }
         let mut planner = Planner {
             workflows: self,
             workflow,
             guards,
             repeated,
-            given: given_id::by_trigger(self, guards, repeated, &options.ids)?,
+            given,
             plan: Assembly {
                 canvas: Canvas {
                     json: (*graph.original).clone(),
                 },
-                tag: format!("{:032x}", XxHash3_128::oneshot(identity.to_string().as_bytes()))[..10].to_owned(),
+                table: options.table.clone().unwrap_or_else(|| TableName::of(graph)),
                 ..Assembly::default()
             },
         };
@@ -91,13 +94,30 @@ impl WorkflowSet {
         }
         planner.plan.finish(graph, options)
     }
+
+    fn way<'g>(&self, guards: Guards<'g>, site: &'g Site, splitters: &'g BTreeSet<String>) -> (Way<'g>, TriggerKind) {
+        let trigger_kind = self.trigger_kind(guards.graph.get(&site.trigger));
+        let way = Way {
+            guards,
+            trigger: &site.trigger,
+            write: &site.node,
+            rows: event_id::list_of_events(guards, (&site.trigger, trigger_kind), &site.node),
+            splitters,
+        };
+        (way, trigger_kind)
+    }
 }
 
 /// Asks for all missing ids at once, because each try costs a drill.
 fn asking_for(mut unclear: Vec<UnclearId>, has_others: bool) -> RepairError {
-    let mut triggers = BTreeSet::new();
-    unclear.retain(|one| triggers.insert(one.trigger.clone()));
-    if has_others || unclear.len() > 1 {
+    let mut asked = Vec::new();
+    unclear.retain(|one| {
+        let question = (one.trigger.clone(), one.unnamed.clone());
+        let is_new = !asked.contains(&question);
+        asked.push(question);
+        is_new
+    });
+    if has_others || unclear.iter().any(|one| one.trigger != unclear[0].trigger) {
         unclear = unclear.into_iter().map(UnclearId::with_names).collect();
     }
     RepairError::UnclearIds(unclear)
@@ -111,7 +131,7 @@ impl Planner<'_> {
             self.plan.decline(node, &why);
             return Ok(());
         }
-        let (ids, merger) = (self.ids(all.iter().map(|one| &one.site)), self.merger(all));
+        let (ids, merger) = (self.ids(all.iter().map(|one| (&one.site, *one))), self.merger(all));
         let has_sweeper = all.iter().any(|one| matches!(one.how, Repetition::Sweeper(_)));
         let runs_again = has_sweeper || all.iter().any(|one| one.how == Repetition::SecondRun);
         let is_own = write.as_ref() == Some(node) && !has_sweeper;
@@ -131,7 +151,11 @@ impl Planner<'_> {
                 in_quotes(merger)
             )
         });
-        let ids = match (ids, obstacle.or_else(|| stale_result(self.guards, self.repeated, node))) {
+        let obstacle = obstacle.or_else(|| stale_result(self.guards, self.repeated, node));
+        let ids = match (
+            ids,
+            obstacle.or_else(|| all.iter().find_map(|one| self.list_obstacle(one))),
+        ) {
             (_, Some(why)) if runs_again => {
                 self.plan.decline(node, &why);
                 return Ok(());
@@ -140,12 +164,9 @@ impl Planner<'_> {
             (Err(unclear), None) if runs_again => Err(unclear),
             _ => Ok(None),
         };
-        let (own, needs_id) = (self.guards.graph.get(node), !matches!(ids, Ok(None)));
-        // Behind a claim, a node goes on after an error, and n8n then retries it only if its first item has failed.
-        let has_list = matches!(&ids, Ok(Some(ids)) if ids.are_per_item() || self.may_fan_out(ids, node));
-        let loses_retries = has_list && own.retries() && !own.continues_on_error() && !self.comes_again(all[0], own);
+        let needs_id = !matches!(ids, Ok(None));
         let key = all.iter().find_map(|one| one.key.as_ref());
-        let key = key.filter(|key| is_own && !loses_retries && self.add_key(node, key, needs_id));
+        let key = key.filter(|key| is_own && self.add_key(node, key, needs_id));
         if key.is_none() && !self.turn_off_retries(all, needs_id) {
             return Ok(());
         }
@@ -153,14 +174,19 @@ impl Planner<'_> {
             self.claim(all, node, ids, key);
         }
         for one in all {
-            if let Repetition::Sweeper(sweeper) = &one.how
-                && let Ok(ids) = self.ids([sweeper].into_iter())
-            {
+            if let Repetition::Sweeper(sweeper) = &one.how {
+                let ids = self.ids([(sweeper, *one)].into_iter());
+                let ids = ids.map_err(|unclear| Vec::from_iter(unclear.into_iter().map(UnclearId::with_names)))?;
                 self.turn_off_retry(&sweeper.node);
                 self.claim(all, &sweeper.node, ids, None);
             }
         }
         Ok(())
+    }
+
+    fn list_obstacle(&self, one: &RepeatedWrite) -> Option<String> {
+        let (way, _) = self.workflows.way(self.guards, &one.site, &one.splitters);
+        way.obstacle(way.splitter(self.given.get(way.trigger, way.write)))
     }
 
     /// Turns Retry On Fail off where it repeats a write, or would do so behind its claim. Returns false and declines the repair if a
@@ -218,24 +244,20 @@ impl Planner<'_> {
             let merger = mergers.iter().map(String::as_str).find(is_between)?;
             let has_rows =
                 |node: &str| node == source || (behind.contains(node) && !graph.reachable_from(merger).contains(node));
-            let given = self.given.get(site.trigger.as_str());
+            let given = self.given.get(&site.trigger, &site.node);
             given.is_none_or(|id| id.is_of_one_row(has_rows)).then_some(merger)
         })
     }
 
-    fn ids<'s>(&self, sites: impl Iterator<Item = &'s Site>) -> Result<EventIds, Vec<UnclearId>> {
+    /// Finds the ids at these sites, each with the repeat that it belongs to.
+    fn ids<'s>(&self, sites: impl Iterator<Item = (&'s Site, &'s RepeatedWrite)>) -> Result<EventIds, Vec<UnclearId>> {
         let mut unclear = Vec::new();
         let (graph, mut all, mut is_shared) = (self.guards.graph, Vec::<EventId>::new(), false);
-        for Site { trigger, node, .. } in sites {
-            let trigger_kind = self.workflows.trigger_kind(graph.get(trigger));
-            let id = event_id::find(
-                self.guards,
-                (trigger, trigger_kind),
-                node,
-                self.given.get(trigger.as_str()).copied(),
-            );
+        for (site @ Site { trigger, node, .. }, one) in sites {
+            let (way, trigger_kind) = self.workflows.way(self.guards, site, &one.splitters);
+            let id = event_id::find(way, trigger_kind, self.given.get(trigger, node));
             match id {
-                Ok(id) if all.contains(&id) => {}
+                Ok(id) if all.iter().any(|known| known.trigger == id.trigger) => {}
                 Ok(id) => all.push(id),
                 Err(why) => unclear.push(why),
             }
@@ -266,7 +288,7 @@ impl Planner<'_> {
             true => (KEY_OF_CLAIM, "changes only after a refusal, so a retry is safe"),
             false => (KEY_OF_EXECUTION, "is the same for all tries of Retry On Fail"),
         };
-        let prefix = format!("{}/{write}/", self.plan.tag);
+        let prefix = format!("{}/{write}/", self.plan.table.tag());
         let Some(keyed) = in_place::with_key(self.plan.canvas.node(write), header, &prefix, source) else {
             return false;
         };
@@ -337,10 +359,11 @@ impl Planner<'_> {
             text += &format!(", and tries an unknown outcome again only within {}", time_span(time));
         }
         self.plan.step(node, "claim", text);
+        let checked = values::checked(self.guards, node, |source| ids.has_several(self.guards.graph, source));
         self.plan.claims.push(Claim {
             safe_retries,
             decline_field: all.iter().find_map(|one| one.decline_field.clone()),
-            ..Claim::new(node, &all[0].site.node, Jobs::Events(ids))
+            ..Claim::new(node, &all[0].site.node, Jobs::Events(ids, checked))
         });
     }
 

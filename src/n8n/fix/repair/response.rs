@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::canvas::{Canvas, Point, STEP, node};
+use super::canvas::{Canvas, STEP, node};
 use crate::n8n::analysis::is_fork;
 use crate::n8n::model::{Graph, Node, fields_of};
 
@@ -17,7 +17,7 @@ pub(super) enum Unfinished<'g> {
     NextBatch(&'g str),
     /// To a node that responds with a 503.
     Respond,
-    /// To a Stop and Error, because the caller learns only how the execution has ended.
+    /// To the node that fails the execution, because the caller learns only how the execution has ended.
     Fail,
 }
 
@@ -55,12 +55,10 @@ pub(super) fn for_unfinished<'g>(graph: &Graph, write: &str) -> Unfinished<'g> {
     }
 }
 
-/// Adds a node below a point that responds with a 503, and returns its name.
-pub(super) fn unavailable(canvas: &mut Canvas, name: &str, point: Point) -> String {
-    let name = canvas.free_name(name);
+/// Returns a node that responds with a 503.
+pub(super) fn unavailable(name: &str) -> Value {
     let parameters = json!({"respondWith": "json", "responseBody": UNAVAILABLE, "options": {"responseCode": 503}});
-    canvas.add(responder(&name, &parameters), canvas.place_below(point));
-    name
+    responder(name, &parameters)
 }
 
 fn responder(name: &str, parameters: &Value) -> Value {
@@ -90,7 +88,11 @@ pub(super) fn respond_by_node(canvas: &mut Canvas, write: &str) -> Option<()> {
     canvas.add(responder(&end, &json!({"options": {}})), (x + STEP, y));
     canvas.connect(last, 0, &end, 0);
     // As the lowest branch it runs last. So the sender still sees an error if a node gives no item.
-    let fallback = unavailable(canvas, "Respond if no item", (canvas.position(row[1]).0, lowest));
+    let fallback = canvas.free_name("Respond if no item");
+    canvas.add(
+        unavailable(&fallback),
+        canvas.place_below((canvas.position(row[1]).0, lowest)),
+    );
     canvas.connect(webhook.name(), 0, &fallback, 0);
     canvas.edit(webhook.name(), |node| {
         node["parameters"]["responseMode"] = json!("responseNode");

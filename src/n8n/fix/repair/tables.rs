@@ -4,7 +4,8 @@ use serde_json::{Map, Value, json};
 
 use super::canvas::node;
 use super::parameters::equals;
-use crate::n8n::model::{AGE_LIMIT, AGE_LIMIT_IN_SQL};
+use super::table_name::TableName;
+use crate::n8n::model::{AGE_LIMIT, AGE_LIMIT_IN_SQL, TABLE_PREFIX};
 
 const COLUMNS: [(&str, &str); 7] = [
     ("job", "string"),
@@ -28,7 +29,7 @@ pub(crate) enum Store {
 #[derive(Clone, Debug)]
 pub(crate) struct ClaimTable {
     pub(crate) store: Store,
-    pub(crate) name: String,
+    pub(crate) name: TableName,
     /// For how many days a finished job is remembered after its event last came.
     pub(crate) kept_days: u64,
 }
@@ -37,15 +38,18 @@ pub(crate) struct ClaimTable {
 pub(super) struct TableNodes {
     /// They end with the rows that are pending or in review.
     pub(super) open: Vec<Value>,
-    /// They get one item for each job, and give the rows of the jobs that they have changed. `FIND` is among them.
+    /// They get the name of a job, and give its row. They add one if there is none.
+    pub(super) find: Vec<Value>,
+    /// They write `values` if the row is still as it was `seen`, and then give the job's rows.
     pub(super) update: Vec<Value>,
     /// They end with the rows that a person has not been told about.
     pub(super) sweep: Vec<Value>,
+    /// The table's name for a message, which may have an expression.
+    pub(super) name: String,
 }
 
-/// The node that gives each job's row as it was before its update.
-pub(super) const FIND: &str = "Find claim";
-/// The node that lists the Data Tables whose names contain that of the claims.
+const FIND: &str = "Find claim";
+/// The node that lists the Data Tables of claims.
 pub(super) const FIND_TABLE: &str = "Find claims table";
 const CREATE: &str = "Create claims table";
 const OPEN: &str = "Find unfinished jobs";
@@ -67,48 +71,25 @@ fn expression(code: &str) -> Value {
     json!(format!("={{{{ {code} }}}}"))
 }
 
-/// The JavaScript for an update that holds only if nobody has changed the row since it was read. Its input is the job's row.
-struct Update {
-    /// The item of the node that plans the update.
-    planned: String,
-}
-
-impl Update {
-    /// Returns a column of the row as it was read.
-    fn seen(&self, column: &str) -> String {
-        format!("({}.row ?? $json).{column}", self.planned)
-    }
-
-    /// Returns the state that the row must have, if it has any. A claim takes only a row that is free.
-    fn wanted_state(&self) -> String {
-        format!(
-            "{}.row?.state ?? ($json.state === 'retry' ? 'retry' : 'none')",
-            self.planned
-        )
-    }
-
-    fn value(&self, column: &str) -> String {
-        format!("{}.values.{column} ?? {} ?? null", self.planned, self.seen(column))
-    }
+/// Returns the JavaScript for the new value of a column.
+fn new_value(column: &str) -> String {
+    format!("$json.values.{column} ?? null")
 }
 
 impl ClaimTable {
-    /// `plan` and `tables` are the expressions for the node that plans the updates, and for `FIND_TABLE`.
-    pub(super) fn nodes(&self, plan: &str, tables: &str) -> TableNodes {
-        let update = Update {
-            planned: format!("{plan}.item.json"),
-        };
+    /// `tables` is the expression for `FIND_TABLE`.
+    pub(super) fn nodes(&self, tables: &str) -> TableNodes {
         match &self.store {
-            Store::DataTable => self.data_table(&update, tables),
-            Store::Postgres(credential) => self.postgres(&update, credential),
+            Store::DataTable => self.data_table(tables),
+            Store::Postgres(credential) => self.postgres(credential),
         }
     }
 
     /// Returns what people call it.
     pub(crate) fn title(&self) -> String {
         match self.store {
-            Store::DataTable => format!("the Data Table {}", self.name),
-            Store::Postgres(_) => format!("the PostgreSQL table {}", self.name),
+            Store::DataTable => format!("the Data Table {}", self.name.own),
+            Store::Postgres(_) => format!("the PostgreSQL table {}", self.name.own),
         }
     }
 
@@ -118,19 +99,19 @@ impl ClaimTable {
             format!(
                 "CREATE TABLE {} (job text PRIMARY KEY, state text, holder text, claimed_at timestamptz, reported boolean, \
                  items text, results text, updated_at timestamptz NOT NULL DEFAULT now());",
-                self.name
+                self.name.own
             )
         })
     }
 
     /// A Data Table has no unique column. So each execution adds a row if it sees none, all compete for the first one, and the winner
     /// checks that nobody has taken a row that it could not see yet.
-    fn data_table(&self, update: &Update, tables: &str) -> TableNodes {
+    fn data_table(&self, tables: &str) -> TableNodes {
         // A table that is chosen by name is any whose name contains that one.
-        let id = format!(
-            "{tables}.all().find(table => table.json.name === '{}').json.id",
-            self.name
-        );
+        let named = |name: &String| format!("{tables}.all().find(table => table.json.name === '{name}')");
+        let choices: Vec<_> = self.name.former.iter().chain([&self.name.own]).map(named).collect();
+        let table = format!("({}).json", choices.join(" ?? "));
+        let id = format!("{table}.id");
         let rows = |name: &str, operation: &str, conditions: Value, values: Value| {
             let mut parameters = json!({
                 "operation": operation, "dataTableId": {"__rl": true, "mode": "id", "value": expression(&id)},
@@ -148,18 +129,17 @@ impl ClaimTable {
         };
         let is = |column: &str, condition: &str, value: Value| json!({"keyName": column, "condition": condition, "keyValue": value});
         let of_job = || json!([is("job", "eq", expression("$json.job"))]);
-        let is_still = |column: &str, value: &str| {
-            let condition = format!("={{{{ {} ? 'eq' : 'isEmpty' }}}}", update.seen(column));
-            is(column, &condition, expression(value))
+        let is_still = |column: &str| {
+            let condition = format!("={{{{ $json.seen.{column} ? 'eq' : 'isEmpty' }}}}");
+            is(column, &condition, expression(&format!("$json.seen.{column}")))
         };
         let unchanged = json!([
-            is("id", "eq", expression(&update.seen("id"))),
-            is_still("state", &update.wanted_state()),
-            is_still("holder", &update.seen("holder")),
+            is("id", "eq", expression("$json.seen.id")),
+            is_still("state"),
+            is_still("holder"),
         ]);
-        let values = COLUMNS[1..]
-            .iter()
-            .map(|(column, _)| (*column, expression(&update.value(column))));
+        let values = COLUMNS[1..].iter();
+        let values = values.map(|(column, _)| (*column, expression(&new_value(column))));
         let before = |age: &str| expression(&format!("$now.minus({age}).toISO()"));
         let old = json!([
             is("updatedAt", "lt", before(&format!("{{ days: {} }}", self.kept_days))),
@@ -178,9 +158,12 @@ impl ClaimTable {
         let [create, find_table] = self.data_table_lookup();
         TableNodes {
             open: vec![create, find_table, once(rows(OPEN, "get", unfinished, any))],
-            update: vec![
+            name: format!("{{{{ {table}.name }}}}"),
+            find: vec![
                 rows("Add claim", "upsert", of_job(), json!({"job": expression("$json.job")})),
                 rows(FIND, "get", of_job(), first),
+            ],
+            update: vec![
                 rows(UPDATE, "update", unchanged, values.collect()),
                 rows("Check for other claims", "get", of_job(), all),
             ],
@@ -194,17 +177,17 @@ impl ClaimTable {
     fn data_table_lookup(&self) -> [Value; 2] {
         let columns = COLUMNS.map(|(name, kind)| json!({"name": name, "type": kind}));
         let create = json!({
-            "resource": "table", "operation": "create", "tableName": self.name, "columns": {"column": columns},
+            "resource": "table", "operation": "create", "tableName": self.name.own, "columns": {"column": columns},
             "options": {"createIfNotExists": true},
         });
         let mut create = once(node(CREATE, "dataTable", 1.1, &create));
         // It fails if another execution creates the table at the same moment, or if a table with a longer name hides it.
         create["onError"] = json!("continueRegularOutput");
-        let list = json!({"resource": "table", "operation": "list", "options": {"filterName": self.name}});
+        let list = json!({"resource": "table", "operation": "list", "options": {"filterName": TABLE_PREFIX}});
         [create, once(node(FIND_TABLE, "dataTable", 1.1, &list))]
     }
 
-    fn postgres(&self, update: &Update, credential: &Value) -> TableNodes {
+    fn postgres(&self, credential: &Value) -> TableNodes {
         let query = |name: &str, query: String, values: &str| {
             let mut options = json!({"queryBatching": "independently"});
             if !values.is_empty() {
@@ -215,23 +198,28 @@ impl ClaimTable {
             node["credentials"] = json!({"postgres": credential});
             node
         };
-        let (table, statement) = (&self.name, self.statement().unwrap_or_default());
+        let (table, statement) = (&self.name.own, self.statement().unwrap_or_default());
+        let statement = match &self.name.former {
+            Some(former) => format!(
+                "IF to_regclass(''{former}'') IS NOT NULL THEN\n      CREATE VIEW {table} AS SELECT * FROM {former};\n    \
+                 ELSE\n      {statement}\n    END IF;"
+            ),
+            None => statement,
+        };
         // IF NOT EXISTS would need the right to create tables even if this one exists.
         let create = format!("DO 'BEGIN\n  IF to_regclass(''{table}'') IS NULL THEN\n    {statement}\n  END IF;\nEND'");
         let open = format!("SELECT *, claimed_at AS \"claimedAt\" FROM {table} WHERE state IN ('pending', 'review')");
         let find = format!(
-            "INSERT INTO {table} (job) VALUES ($1)\nON CONFLICT (job) DO UPDATE SET updated_at = now()\nRETURNING *"
+            "INSERT INTO {table} (job) VALUES ($1)\nON CONFLICT (job) DO UPDATE SET updated_at = now()\n\
+             RETURNING *, claimed_at AS \"claimedAt\""
         );
         let change = format!(
             "UPDATE {table}\nSET state = $4, holder = $5, claimed_at = $6, reported = $7, items = $8, results = $9\n\
              WHERE job = $1 AND coalesce(state, '') = $2 AND coalesce(holder, '') = $3\nRETURNING *"
         );
-        let mut values = vec![
-            "$json.job".to_owned(),
-            format!("{} ? {} : ''", update.seen("state"), update.wanted_state()),
-            format!("{} ?? ''", update.seen("holder")),
-        ];
-        values.extend(COLUMNS[1..].iter().map(|(column, _)| update.value(column)));
+        let seen = ["$json.job", "$json.seen.state ?? ''", "$json.seen.holder ?? ''"];
+        let mut values = Vec::from(seen.map(str::to_owned));
+        values.extend(COLUMNS[1..].iter().map(|(column, _)| new_value(column)));
         let prune = format!(
             "DELETE FROM {table}\nWHERE updated_at < now() - interval '{} days' AND state IS DISTINCT FROM 'review'",
             self.kept_days
@@ -248,10 +236,9 @@ impl ClaimTable {
                 with(once(query(CREATE, create, "")), &["retryOnFail"]),
                 once(query(OPEN, open, "")),
             ],
-            update: vec![
-                query(FIND, find, "$json.job"),
-                query(UPDATE, change, &values.join(",\n  ")),
-            ],
+            name: table.clone(),
+            find: vec![query(FIND, find, "$json.job")],
+            update: vec![query(UPDATE, change, &values.join(",\n  "))],
             sweep: vec![
                 once(query(PRUNE, prune, "")),
                 with(query(MOVE, stuck, ""), &["executeOnce"]),

@@ -32,6 +32,7 @@ fn repeating(file: &Value, writes: &[(&str, Repetition)]) -> Findings {
         is_payment: *write == "Charge",
         decline_field: None,
         mergers: BTreeSet::new(),
+        splitters: BTreeSet::new(),
     });
     Findings {
         repeated: repeated.collect(),

@@ -2,9 +2,10 @@
 
 use serde_json::{Map, Value, json};
 
+use super::calls::must_stop;
 use super::canvas::{Canvas, STEP, elements, field, node};
 use super::canvas::{kind, name, short_kind, typed};
-use super::claim::{Claim, HOLD_MINUTES, Jobs, must_stop};
+use super::claim::{Claim, HOLD_MINUTES, Jobs};
 use super::expressions::literal;
 use super::logic::{self, ROW};
 use super::old_http_tool;

@@ -42,7 +42,7 @@ impl Cost {
         let mut place = ("Its table".to_owned(), "as long as before".to_owned());
         if let Some((table, interval)) = &claims.logic {
             cost.executions_a_month = MONTH.as_secs().div_ceil(interval.as_secs());
-            (cost.table, cost.kept_days) = (Some(table.name.clone()), Some(table.kept_days));
+            (cost.table, cost.kept_days) = (Some(table.name.own.clone()), Some(table.kept_days));
             cost.sentences.push(format!(
                 "A sweep every {} adds {} executions a month. Each claimed write adds two sub-executions, which n8n's plans do not count.",
                 time_span(*interval),

@@ -218,7 +218,7 @@ impl RepairReport {
     /// Returns the SQL that prepares a table in PostgreSQL. The proof fails without it if its role may not create tables.
     fn create_table(&self) -> Option<String> {
         let (table, _) = self.repair.claims.as_ref()?.logic.as_ref()?;
-        let (statement, name) = (table.statement()?, &table.name);
+        let (statement, name) = (table.statement()?, &table.name.own);
         Some(format!(
             "{statement} GRANT SELECT, INSERT, UPDATE, DELETE ON {name} TO your_role;"
         ))

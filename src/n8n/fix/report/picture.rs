@@ -8,7 +8,7 @@ use unicode_width::UnicodeWidthStr as _;
 
 use crate::drill::report::escaped;
 use crate::drill::wording::{counted, shortened};
-use crate::n8n::model::{Graph, Node, is_claims_sweeper, only_keeps_claims, uses_claims};
+use crate::n8n::model::{Graph, Node, is_claims_entry, is_claims_sweeper, only_keeps_claims, uses_claims};
 
 const WIDTH: usize = 78;
 const HEIGHT: usize = 42;
@@ -85,7 +85,8 @@ pub(super) fn picture(title: &str, workflow: &Value, original: &Value) -> String
 
 fn shared_nodes(graph: &Graph) -> BTreeSet<&str> {
     let tables = graph.nodes.iter().filter(|node| uses_claims(node));
-    let is_trigger = |name: &&str| is_claims_sweeper(graph, name) || only_keeps_claims(graph, name);
+    let is_trigger =
+        |name: &&str| is_claims_sweeper(graph, name) || is_claims_entry(graph, name) || only_keeps_claims(graph, name);
     let logic = tables.flat_map(|node| graph.reachable_from(node.name()));
     logic.chain(graph.names().filter(is_trigger)).collect()
 }

@@ -1,0 +1,207 @@
+//! Whether a write gets a list. Its claim takes one item at a time, and each item needs an id of its own.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::given_id::GivenId;
+use super::values;
+use crate::drill::wording::in_quotes;
+use crate::n8n::analysis::{Guards, access, uses_server};
+use crate::n8n::model::{Graph, Node, is_claim_node};
+
+/// What an expression can read only while the write has all its items at once.
+const OF_ALL_ITEMS: [&str; 6] = [
+    "$itemIndex",
+    "$input.all(",
+    "$input.first(",
+    "$input.last(",
+    "$items()",
+    "batchInterval",
+];
+
+/// The way from a trigger to a write.
+#[derive(Clone, Copy)]
+pub(super) struct Way<'g> {
+    pub(super) guards: Guards<'g>,
+    pub(super) trigger: &'g str,
+    pub(super) write: &'g str,
+    /// The node whose items are rows or events of their own, if one execution handles several.
+    pub(super) rows: Option<&'g str>,
+    /// The nodes that have made several items of one in a drill.
+    pub(super) splitters: &'g BTreeSet<String>,
+}
+
+impl<'g> Way<'g> {
+    /// Returns the nodes whose items may reach the write as several, the nearest first. It does not look before those that `ends` names.
+    fn feeders(self, ends: impl Fn(&str) -> bool) -> Vec<&'g str> {
+        let graph = self.guards.graph;
+        let behind_trigger = graph.reachable_from(self.trigger);
+        let (mut found, mut at) = (vec![self.write], 0);
+        while let Some(&node) = found.get(at) {
+            at += 1;
+            let own = graph.get(node);
+            if own["executeOnce"] == true || (node != self.write && ends(node)) {
+                continue;
+            }
+            for earlier in graph.before(node) {
+                let closes_loop = is_loop(own) && graph.reaches(node, earlier) && graph.reaches(self.write, node);
+                let gives_one = gives_one(graph.get(earlier)) && !self.splitters.contains(earlier);
+                if behind_trigger.contains(earlier) && !closes_loop && !gives_one && !found.contains(&earlier) {
+                    found.push(earlier);
+                }
+            }
+        }
+        found.split_off(1)
+    }
+
+    /// Returns the node that makes several items of one event or row. The id must then read its item.
+    pub(super) fn splitter(self, given: Option<&GivenId>) -> Option<&'g str> {
+        let graph = self.guards.graph;
+        let sources = values::sources(self.guards, self.write);
+        let is_in_loop = innermost_loop(graph, self.write).is_some();
+        let counts = |name: &&str| {
+            let node = graph.get(name);
+            if self.splitters.contains(*name) || node.is("splitOut") {
+                return true;
+            }
+            // An id for each row is the owner's word that a row makes one item.
+            let is_meant = match self.rows {
+                Some(_) => given.is_some_and(|id| id.reads_item_of(graph, name)),
+                None => is_in_loop || sources.contains(name),
+            };
+            is_meant && self.may_split(node)
+        };
+        let feeders = self.feeders(|node| Some(node) == self.rows).into_iter();
+        feeders.filter(|node| Some(*node) != self.rows).find(counts)
+    }
+
+    fn may_split(self, node: &Node) -> bool {
+        let (types, parameters) = (self.guards.types, node.parameters());
+        if let Some(script) = node.script() {
+            let keeps_count = |value: &&str| starts_with_item(value) || is_input(value);
+            return parameters["mode"] != "runOnceForEachItem"
+                && !is_claim_node(node)
+                && !returned(script).iter().all(keeps_count);
+        }
+        let is_limited = (parameters["limit"] == 1 && parameters["returnAll"] != true)
+            || parameters["options"]["returnFirstMatch"] == true;
+        let lists = access(types, node).reads && (types.operation(node).is_list() || uses_server(node));
+        let splits = node.row().splits_items && !node.row().passes_items && !node.row().calls_workflow;
+        (lists && !is_limited) || splits
+    }
+
+    /// Returns whether the write may get several items at once.
+    pub(super) fn is_list(self, splitter: Option<&str>) -> bool {
+        let graph = self.guards.graph;
+        let batches = innermost_loop(graph, self.write).filter(|node| has_batches_of_one(graph.get(node)));
+        let feeders = self.feeders(|node| Some(node) == batches);
+        splitter
+            .into_iter()
+            .chain(self.rows)
+            .any(|node| feeders.contains(&node))
+    }
+
+    /// Returns why the write cannot take one item at a time, and what its owner can do.
+    pub(super) fn obstacle(self, splitter: Option<&str>) -> Option<String> {
+        let graph = self.guards.graph;
+        let (write, batches) = (graph.get(self.write), innermost_loop(graph, self.write));
+        let is_in_cycle = graph
+            .successors(self.write)
+            .any(|next| graph.reaches(next.name(), self.write));
+        if is_in_cycle && batches.is_none() {
+            return Some(
+                "a loop runs it several times for one event, and only their order tells these writes apart. \
+                 Make a list of them, in which each item has an id"
+                    .to_owned(),
+            );
+        }
+        if !self.is_list(splitter) {
+            return None;
+        }
+        let takes_all = match write.script() {
+            Some(_) => write.parameters()["mode"] != "runOnceForEachItem",
+            None => write.calls_workflow() && write.parameters()["mode"] != "each",
+        };
+        let why = if let Some(batches) = batches.filter(|node| !has_batches_of_one(graph.get(node))) {
+            format!("Set the Batch Size of {} to 1", in_quotes(batches))
+        } else if write.has_error_output() {
+            "Its error output would take all items of an outage. Put it in a Loop Over Items with a Batch Size of 1"
+                .to_owned()
+        } else if takes_all {
+            "Let it run once for each item".to_owned()
+        } else {
+            let word = OF_ALL_ITEMS.iter().find(|word| write.mentions(word))?;
+            format!("It uses {word}, which needs all items at once. Put it in a Loop Over Items with a Batch Size of 1")
+        };
+        Some(format!(
+            "it writes a list, and a claim must take one item at a time to stop at the first unknown outcome. {why}"
+        ))
+    }
+}
+
+fn is_loop(node: &Node) -> bool {
+    node.is("splitInBatches") && !is_claim_node(node)
+}
+
+fn has_batches_of_one(batches: &Node) -> bool {
+    match &batches.parameters()["batchSize"] {
+        Value::Null => batches.version() >= Some(3.0),
+        size => size == 1,
+    }
+}
+
+/// Returns the owner's Loop Over Items whose body has a node.
+pub(super) fn innermost_loop<'g>(graph: &'g Graph, write: &str) -> Option<&'g str> {
+    let is_around = |node: &&str| {
+        let body = graph
+            .outputs(node)
+            .into_iter()
+            .nth(usize::from(graph.get(node).version() >= Some(3.0)));
+        is_loop(graph.get(node)) && graph.reaches(write, node) && leads_to(graph, body.unwrap_or_default(), write, node)
+    };
+    graph.upstream(write).into_iter().find(is_around)
+}
+
+/// Returns whether these nodes lead to a node without passing another.
+fn leads_to<'g>(graph: &'g Graph, mut next: Vec<&'g str>, node: &str, avoided: &'g str) -> bool {
+    let mut seen = BTreeSet::from([avoided]);
+    while let Some(name) = next.pop() {
+        if seen.insert(name) {
+            next.extend(graph.outputs(name).concat());
+        }
+    }
+    seen.contains(node)
+}
+
+/// Returns whether a node gives one item, however many it gets.
+fn gives_one(node: &Node) -> bool {
+    let parameters = node.parameters();
+    match node.script() {
+        Some(script) => {
+            parameters["mode"] != "runOnceForEachItem" && returned(script).iter().copied().all(starts_with_item)
+        }
+        None => node.is("aggregate") || (node.is("limit") && parameters["maxItems"].as_i64().unwrap_or(1) == 1),
+    }
+}
+
+/// Returns the code behind each `return` of a script. One that is indented may be that of a function in it.
+fn returned(script: &str) -> Vec<&str> {
+    let all: Vec<_> = script.match_indices("return").map(|(at, _)| at).collect();
+    let is_outer = |at: &usize| *at == 0 || script[..*at].ends_with('\n');
+    let has_outer = all.iter().any(is_outer);
+    let own = all.into_iter().filter(|at| !has_outer || is_outer(at));
+    own.map(|at| script[at + "return".len()..].trim_start()).collect()
+}
+
+fn starts_with_item(code: &str) -> bool {
+    code.strip_prefix('[').unwrap_or(code).trim_start().starts_with('{')
+}
+
+/// Returns whether code gives the node's input, or at most one item for each of its items.
+fn is_input(code: &str) -> bool {
+    let rest = ["items", "$input.all()", "$input.first()", "$input.item"];
+    let rest = rest.iter().find_map(|start| code.strip_prefix(start));
+    rest.map(str::trim_start)
+        .is_some_and(|rest| rest.is_empty() || [";", ".map(", ".filter("].iter().any(|start| rest.starts_with(start)))
+}
