@@ -21,4 +21,4 @@ pub(crate) use self::attribution::Site;
 pub(crate) use self::commands::SharedArguments;
 pub(crate) use self::series::{DrilledTrigger, Series, SeriesResult, subject};
 pub(crate) use self::target::{WorkflowTarget, runtime_of};
-pub(crate) use self::workflow::{EventPair, Response, Workflow};
+pub(crate) use self::workflow::{Delivery, DeliveryEnd, EventPair, Response, Workflow};

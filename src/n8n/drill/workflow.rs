@@ -1,10 +1,13 @@
 //! A workflow file in a temporary n8n, ready to be run again and again.
 
+mod deliveries;
+
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use time::OffsetDateTime;
 
+pub(crate) use self::deliveries::{Delivery, DeliveryEnd};
 use super::analysis::WorkflowAnalysis;
 use crate::client::SuiteClient;
 use crate::drill::observed::{EndKind, NodeRole, TriggerEnd, TryReason};
@@ -70,6 +73,8 @@ pub(crate) enum EventPair {
 pub(crate) struct Response {
     pub(crate) status: Option<u16>,
     pub(crate) body: String,
+    /// From its start to the end of its execution.
+    pub(crate) took: Duration,
 }
 
 impl Workflow {
@@ -198,7 +203,7 @@ impl Workflow {
         self.end().await?;
         Ok(<[Delivered; 2]>::from(delivered)
             .into_iter()
-            .map(|Delivered { status, body, .. }| Response { status, body })
+            .map(|Delivered { status, body, took, .. }| Response { status, body, took })
             .collect())
     }
 

@@ -131,6 +131,21 @@ impl Deployment {
         self.seed(&node_rows, run_id).await
     }
 
+    /// Stores these rows in the run that is under way. They replace those of a sheet or a Data Table, and records with the same ids.
+    pub(crate) async fn replace_rows(&self, node_rows: &[NodeRows], run_id: &str) -> Result<(), N8nError> {
+        for (name, table) in tables(node_rows) {
+            let rows = table.rows();
+            if let Some((path, (id, _))) = self.tables_path.as_ref().zip(self.tables.get(&name))
+                && !rows.is_empty()
+            {
+                let table = format!("{path}/{id}");
+                self.delete_rows(&table).await?;
+                self.insert_rows(&table, &rows, run_id).await?;
+            }
+        }
+        self.seed(node_rows, run_id).await
+    }
+
     async fn begin(&self, run_id: &str) -> Result<(), N8nError> {
         self.n8n.control.begin(run_id);
         if let Some(model) = &self.model {

@@ -61,6 +61,8 @@ pub(crate) struct Delivered {
     pub(crate) status: Option<u16>,
     pub(crate) body: String,
     pub(crate) execution: Execution,
+    /// From its start to the end of its execution.
+    pub(crate) took: Duration,
 }
 
 impl Watch {
@@ -124,6 +126,7 @@ impl Watch {
 
     async fn start(&self, path: &str, body: &Value, limit: Duration) -> Result<Delivered, N8nError> {
         let (_delivery, kills, mut response) = (self.n8n.control.delivery(), self.n8n.kills(), None);
+        let begun = Instant::now();
         let run = async {
             response = Some(self.n8n.api.post(path, body).await?);
             self.claim(kills).await
@@ -145,6 +148,7 @@ impl Watch {
             status,
             body: body.unwrap_or_default(),
             execution,
+            took: begun.elapsed(),
         })
     }
 

@@ -1,18 +1,22 @@
-//! Whether a repair does harm. It is judged beside its original: without a fault (`fault_free`), with `two_events`, and in the same
-//! `scenarios`, by the rules of `harm`.
+//! Whether a repair does harm. It is judged beside its original: without a fault (`fault_free`), with `two_events`, with a
+//! `known_event`, and in the same `scenarios`, by the rules of `harm`.
 
 mod fault_free;
 mod harm;
+mod journal;
+mod known_event;
 mod scenarios;
 #[cfg(test)]
 mod tests;
 mod two_events;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde_json::Value;
 
 pub(crate) use self::harm::{Harm, Rule};
+use self::known_event::Check;
 use crate::n8n::N8nError;
 use crate::n8n::drill::{Series, SeriesResult};
 
@@ -23,6 +27,16 @@ pub(crate) struct Differences {
     pub(crate) fault_free: Vec<String>,
     /// With two different events.
     pub(crate) two_events: Vec<String>,
+    /// When the same event comes again.
+    pub(crate) same_event: Check,
+    /// When a known event or row comes again with another value.
+    pub(crate) changed_values: Check,
+    /// When a known event comes again, and its list has new items.
+    pub(crate) changed_list: Check,
+    /// Which of those three checks a trigger could not have, and why. A workflow without a list needs no sentence.
+    pub(crate) untried: Vec<String>,
+    /// The fastest delivery of a new event to the original and to the repair, for the trigger where they differ most.
+    pub(crate) response_times: Option<[Duration; 2]>,
     /// In the scenarios.
     pub(crate) harms: Vec<Harm>,
     /// The calls whose unknown outcome now goes to a person, each with the scenarios that show it.
@@ -66,11 +80,18 @@ impl Differences {
                 found.push("The webhook responds at another moment.".to_owned());
             }
             // Calls that differ cannot be compared under faults.
-            if found.is_empty() {
+            let is_comparable = found.is_empty();
+            if is_comparable {
                 differences.add_scenarios(series, old, new).await?;
             }
             differences.fault_free.extend(found);
-            differences.add_two_events(&series.server, old, new).await?;
+            let paired = differences.add_two_events(&series.server, old, new).await?;
+            if is_comparable {
+                let single = differences.add_known_event(&series.server, old, new).await?;
+                let times = [0, 1].map(|at| paired[at].min(single[at]));
+                let all = differences.response_times.into_iter().chain([times]);
+                differences.response_times = all.max_by_key(|[old, new]| old.abs_diff(*new));
+            }
         }
         Ok(differences)
     }
@@ -81,6 +102,8 @@ impl Differences {
     }
 
     pub(crate) fn has_harm(&self) -> bool {
+        let checks = [&self.same_event, &self.changed_values, &self.changed_list];
         !(self.fault_free.is_empty() && self.two_events.is_empty() && self.harms.is_empty())
+            || checks.iter().any(|check| !check.against.is_empty())
     }
 }

@@ -1,15 +1,14 @@
 //! Whether different events all get through: a repair that takes all events for one has no duplicate either.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::time::Duration;
 
-use http::Method;
 use serde_json::Value;
 
 use super::Differences;
 use super::fault_free::excerpt;
+use super::journal::{SUMMARIES, next_run, requests_since};
 use crate::client::SuiteClient;
-use crate::drill::observed::Request;
 use crate::drill::outcome::CallName;
 use crate::drill::verdict::{Signature, state};
 use crate::n8n::N8nError;
@@ -20,16 +19,19 @@ struct TwoEvents {
     /// How many effects of each class they had, with the name of the first.
     counts: BTreeMap<String, (String, usize)>,
     responses: Vec<(Option<u16>, Signature)>,
+    /// How long the faster one took.
+    took: Duration,
 }
 
 impl Differences {
-    /// Adds how the responses to two events differ after the repair, and which of their effects are missing.
+    /// Adds how the responses to two events differ after the repair, and which of their effects are missing. Returns how long
+    /// the faster event took in each workflow.
     pub(super) async fn add_two_events(
         &mut self,
         client: &SuiteClient,
         before: &DrilledTrigger,
         after: &DrilledTrigger,
-    ) -> Result<(), N8nError> {
+    ) -> Result<[Duration; 2], N8nError> {
         if before.outcome.target.uses_database {
             // The original's sweeper first does the jobs that the last drill has left in review.
             run(client, &before.workflow, EventPair::OneAfterTheOther).await?;
@@ -43,6 +45,7 @@ impl Differences {
             self.fault_free.push(format!("The webhook's response differs: {how}."));
         }
         self.two_events.extend(old.missing_in(&new, "one after the other"));
+        let times = [old.took, new.took];
         let at_once = Some((EventPair::AtOnce, "at once")).filter(|_| before.workflow.can_come_twice());
         for (pair, how) in at_once
             .into_iter()
@@ -55,7 +58,7 @@ impl Differences {
                 self.two_events.extend(old.missing_in(&new, how));
             }
         }
-        Ok(())
+        Ok(times)
     }
 }
 
@@ -80,22 +83,10 @@ fn response_difference(
 }
 
 async fn run(client: &SuiteClient, workflow: &Workflow, how: EventPair) -> Result<TwoEvents, N8nError> {
-    let next_run =
-        async || Ok::<_, N8nError>(client.json(Method::POST, "/_drills/runs", None).await?.1["run"].to_string());
-    let runs = [next_run().await?, next_run().await?];
-    // Providers describe a request fully only while such a stream is open.
-    let _summaries = client.stream("/_events/stream?summary=true&body_bytes=0").await?;
+    let runs = [next_run(client).await?, next_run(client).await?];
+    let _summaries = client.stream(SUMMARIES).await?;
     let responses = workflow.run_two(&runs, how).await?;
-    let (_, page) = client
-        .json(Method::GET, "/_events?limit=1000&summary=true&body_bytes=0", None)
-        .await?;
-    let requests: Vec<_> = page["events"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(Request::read)
-        .map(Arc::new)
-        .collect();
+    let requests = requests_since(client, 0).await?;
     let mut counts = BTreeMap::new();
     for effect in state::effects(&requests, &runs[0], &[])
         .iter()
@@ -106,7 +97,7 @@ async fn run(client: &SuiteClient, workflow: &Workflow, how: EventPair) -> Resul
             .or_insert_with(|| (CallName::of_effect(effect, &runs[0]).title(), 0))
             .1 += 1;
     }
-    let response = |(Response { status, body }, run): (&Response, &String)| {
+    let response = |(Response { status, body, .. }, run): (&Response, &String)| {
         let mut fields = Vec::new();
         flatten(
             "",
@@ -120,6 +111,7 @@ async fn run(client: &SuiteClient, workflow: &Workflow, how: EventPair) -> Resul
     };
     Ok(TwoEvents {
         counts,
+        took: responses.iter().map(|one| one.took).min().unwrap_or_default(),
         responses: responses.iter().zip(&runs).map(response).collect(),
     })
 }

@@ -161,6 +161,25 @@ impl RepairReport {
             ),
             rule("different_events", "Two different events both get through.", two_events),
         ];
+        let checks = [
+            (
+                "same_event",
+                "The same event still ends well when it comes again.",
+                &differences.same_event,
+            ),
+            (
+                "changed_values",
+                "A known id with another value is written, or fails visibly.",
+                &differences.changed_values,
+            ),
+            (
+                "changed_list",
+                "New items in the list of a known event are written, or fail visibly.",
+                &differences.changed_list,
+            ),
+        ];
+        let tried = checks.into_iter().filter(|(.., check)| check.is_tried);
+        parts.extend(tried.map(|(name, statement, check)| rule(name, statement, check.against.clone())));
         // Workflows that differ without a fault are not compared any further.
         if differences.scenarios > 0 {
             parts.extend([

@@ -22,8 +22,8 @@ type Row = Map<String, Value>;
 /// A node with the values of its expressions, as far as they are known, and what it should find.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeRows {
-    node: Node,
-    rows: Vec<Row>,
+    pub(super) node: Node,
+    pub(super) rows: Vec<Row>,
 }
 
 /// An object to put into a mock.

@@ -20,6 +20,12 @@ impl Deployment {
         Ok(())
     }
 
+    pub(super) async fn delete_rows(&self, table: &str) -> Result<(), N8nError> {
+        let all = json!({"type": "and", "filters": [{"columnName": "id", "condition": "gt", "value": 0}]}).to_string();
+        let path = format!("{table}/rows?filter={}", utf8_percent_encode(&all, NON_ALPHANUMERIC));
+        self.n8n.api.call(Method::DELETE, &path, None).await.map(drop)
+    }
+
     /// Leaves exactly these tables, with their first rows. One that the workflow creates is left to it.
     pub(super) async fn fill_tables(
         &mut self,
@@ -41,9 +47,6 @@ impl Deployment {
         self.tables_path = Some(path.clone());
         self.tables
             .retain(|name, (_, columns)| wanted.get(name).is_some_and(|table| table.columns() == *columns));
-        let filter =
-            json!({"type": "and", "filters": [{"columnName": "id", "condition": "gt", "value": 0}]}).to_string();
-        let filter = utf8_percent_encode(&filter, NON_ALPHANUMERIC);
         let existing = api.call(Method::GET, &format!("{path}?take=250"), None).await?;
         let mut ids = BTreeMap::new();
         for (name, id) in list(&existing["data"]).map(|table| (text(&table["name"]), text(&table["id"]))) {
@@ -53,8 +56,7 @@ impl Deployment {
             // One that the workflow has created stays, as in production.
             let is_own = !self.active.is_empty() && wanted.get(&name).is_some_and(|table| table.is_own);
             if is_own || self.tables.contains_key(&name) {
-                api.call(Method::DELETE, &format!("{path}/{id}/rows?filter={filter}"), None)
-                    .await?;
+                self.delete_rows(&format!("{path}/{id}")).await?;
                 ids.insert(name, id);
             } else {
                 api.call(Method::DELETE, &format!("{path}/{id}"), None).await?;
