@@ -1,9 +1,12 @@
 """Repairs that do harm, which the proof must reject. `repairs.py` runs these cases."""
 
 import json
+import pathlib
 
 from files import expect
 from verdicts import expect_in
+
+RELEASED = pathlib.Path(__file__).parents[1] / "compat/samples/format-1/workflows"
 
 
 def with_key(flow, name, key):
@@ -61,4 +64,17 @@ def stranded_lead(repairs, folder, *flags):
         expect_in(part, "1:rate-limited", proof[part])
 
 
-CASES = [weekly_key, key_without_attempt, long_key, stranded_lead]
+def late_guest(repairs, folder, *flags):
+    """a claim on a whole list marks a guest who joins later as paid, and does not charge them"""
+    proof = rejected(repairs, folder / "guests.json", json.loads((folder / "guests.69eaaedb.json").read_text()), *flags)
+    expect_in("a changed list", "the same event finds new rows", proof["changed_list"])
+
+
+def other_amount(repairs, _, *flags):
+    """a claim that knows only the id responds to another amount with the first charge"""
+    proof = rejected(repairs, RELEASED / "order.json", json.loads((RELEASED / "order.69eaaedb.json").read_text()), *flags)
+    expect("what fails", [name for name, against in proof.items() if against], ["changed_values"])
+    expect_in("a changed value", 'another "amount"', proof["changed_values"])
+
+
+CASES = [weekly_key, key_without_attempt, long_key, stranded_lead, late_guest, other_amount]
