@@ -126,12 +126,7 @@ impl Fix {
                 FixError::Repair(error) => self.cannot_repair(error),
                 FixError::N8n(error) => usage(error),
             })?;
-        if workflow.is_some() && !self.skip.is_empty() {
-            report
-                .repair
-                .notes
-                .push("The proof lacks the scenarios of --skip.".to_owned());
-        }
+        report.skipped = self.skip.iter().map(ToString::to_string).collect();
         let file = workflow.map(|workflow| job.given[at].file_with(&text, &workflow));
         Ok((report, file.unwrap_or_default()))
     }

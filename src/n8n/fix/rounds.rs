@@ -69,6 +69,7 @@ impl FixJob<'_> {
             before: before.set,
             after: proof,
             repair,
+            skipped: Vec::new(),
             output: None,
         };
         Ok((report, workflow))

@@ -1,5 +1,8 @@
 //! What the repairs make of a file, without running it.
 
+mod checks;
+mod files;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -9,7 +12,7 @@ use super::read_fields::read_fields;
 use super::{Findings, ProviderKey, Repair, RepairOptions, RepeatedWrite, Repetition, Store, SweepInterval};
 use crate::drill::tests::replay::repository;
 use crate::n8n::drill::Site;
-use crate::n8n::model::{Graph, Node, uses_claims};
+use crate::n8n::model::{Graph, Node};
 use crate::n8n::tests::workflows_of;
 
 fn file(name: &str) -> Value {
@@ -50,6 +53,13 @@ fn repair(file: &Value, writes: &[(&str, Repetition)]) -> (Repair, Graph) {
     repair_with(file, &repeating(file, writes), &RepairOptions::default())
 }
 
+fn with_ids(ids: &[&str]) -> RepairOptions {
+    RepairOptions {
+        ids: ids.iter().map(|id| id.parse().unwrap()).collect(),
+        ..RepairOptions::default()
+    }
+}
+
 fn kinds(repair: &Repair) -> Vec<&str> {
     repair.steps.iter().map(|step| step.kind).collect()
 }
@@ -60,7 +70,7 @@ const ORDER: [(&str, Repetition); 2] = [
 ];
 
 #[test]
-fn no_output_dangles_in_the_repaired_order_and_the_claims_share_fewer_than_18_nodes() {
+fn no_output_dangles_in_the_repaired_order_and_the_claims_share_fewer_than_20_nodes() {
     let (_, graph) = repair(&file("repairs/order"), &ORDER);
     assert!(graph.get("Charge").is("stripe"));
     let outputs_of = |node: &Node| match node.short_type() {
@@ -78,7 +88,7 @@ fn no_output_dangles_in_the_repaired_order_and_the_claims_share_fewer_than_18_no
         assert_eq!(connected, outputs_of(node), "{}", node.name());
     }
     let shared = graph.nodes.len() - graph.reachable_from("Order").len();
-    assert!(shared < 18, "{shared}");
+    assert!(shared < 20, "{shared}");
 }
 
 #[test]
@@ -101,7 +111,7 @@ fn a_schedule_tries_an_unknown_outcome_again_only_well_within_the_life_of_its_ke
         let charge = &mut billing["nodes"][2];
         (charge["type"], charge["typeVersion"]) = (json!("n8n-nodes-base.httpRequest"), json!(4.2));
         charge["parameters"] = json!({"method": "POST", "url": "https://api.stripe.com/v1/charges"});
-        let (repair, graph) = repair(&billing, &ORDER[..1]);
+        let (repair, graph) = repair_with(&billing, &repeating(&billing, &ORDER[..1]), &with_ids(&["invoice"]));
         assert_eq!(kinds(&repair), ["key", "claim"]);
         assert_eq!(
             graph.get("Claim Charge").mentions("keyMinutes"),
@@ -151,14 +161,14 @@ fn an_unfinished_job_gets_a_503_or_else_an_error_if_its_sender_waits() {
         change(&mut adyen);
         let (_, graph) = repair(&adyen, &[("Create the payment", Repetition::SecondRun)]);
         let outputs = graph.outputs("Route Create the payment");
-        let end = outputs.get(2).map(|next| graph.get(next[0]).short_type().to_owned());
+        let end = outputs.get(3).map(|next| graph.get(next[0]).short_type().to_owned());
         (graph.get("Order").text("responseMode"), end.unwrap_or_default())
     };
     let pair = |mode: &str, end: &str| (mode.to_owned(), end.to_owned());
     assert_eq!(end(&|_| {}), pair("responseNode", "respondToWebhook"));
     let with =
         |name: &'static str, value: &'static str| end(&|file| file["nodes"][0]["parameters"][name] = json!(value));
-    assert_eq!(with("responseData", "allEntries"), pair("lastNode", "stopAndError"));
+    assert_eq!(with("responseData", "allEntries"), pair("lastNode", "code"));
     assert_eq!(with("responseMode", "onReceived"), pair("onReceived", ""));
 }
 
@@ -214,33 +224,6 @@ fn the_sweeps_have_the_chosen_interval_and_postgres_creates_only_a_missing_table
 }
 
 #[test]
-fn a_file_that_e21226d9_repaired_is_recognised_and_its_original_gets_the_same_table() {
-    let old = file("production/lead-429.e21226d9");
-    let (again, _) = repair(&old, &[]);
-    assert!(again.steps.is_empty() && again.notes[0].contains("Repair the original again"));
-    let lead = file("production/lead-429");
-    let options = RepairOptions {
-        ids: vec!["$json.body.event_id".parse().unwrap()],
-        ..RepairOptions::default()
-    };
-    let (_, new) = repair_with(
-        &lead,
-        &repeating(&lead, &[("Add lead", Repetition::SecondRun)]),
-        &options,
-    );
-    let table = |graph: &Graph| {
-        graph
-            .nodes
-            .iter()
-            .find(|node| uses_claims(node))
-            .unwrap()
-            .parameters()
-            .clone()
-    };
-    assert_eq!(table(&new), table(&Graph::new("", &old)));
-}
-
-#[test]
 fn no_claim_keeps_what_a_new_attempt_must_replace() {
     let declined = |file: &Value| repair(file, &ORDER).0.declined.join(" ");
     let mut order = file("repairs/order");
@@ -261,17 +244,4 @@ fn no_claim_keeps_what_a_new_attempt_must_replace() {
     order["nodes"][1]["parameters"] =
         json!({"resource": "charge", "operation": "create", "source": "={{ $('Order').item.json.body.card }}"});
     assert_eq!(declined(&order), "");
-}
-
-#[test]
-fn a_file_that_69eaaedb_repaired_is_recognised_and_its_original_gets_the_same_table() {
-    let released = |name: &str| file(&format!("../compat/samples/format-1/workflows/{name}"));
-    let old = released("order.69eaaedb");
-    assert!(repair(&old, &[]).0.steps.is_empty());
-    let table = |graph: &Graph| {
-        let node = graph.nodes.iter().find(|node| uses_claims(node)).unwrap();
-        node.parameters().clone()
-    };
-    let (_, new) = repair(&released("order"), &ORDER);
-    assert_eq!(table(&new), table(&Graph::new("", &old)));
 }

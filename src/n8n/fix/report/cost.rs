@@ -44,7 +44,7 @@ impl Cost {
             cost.executions_a_month = MONTH.as_secs().div_ceil(interval.as_secs());
             (cost.table, cost.kept_days) = (Some(table.name.own.clone()), Some(table.kept_days));
             cost.sentences.push(format!(
-                "A sweep every {} adds {} executions a month. Each claimed write adds two sub-executions, which n8n's plans do not count.",
+                "A sweep every {} adds {} executions a month. Each written item adds two sub-executions, which n8n's plans do not count.",
                 time_span(*interval),
                 cost.executions_a_month
             ));
@@ -55,10 +55,18 @@ impl Cost {
             .stored
             .iter()
             .filter_map(|(node, fields)| stored(node, fields.as_ref()));
-        let stored: Vec<_> = ["each job's id and last error".to_owned()]
+        let stored: Vec<_> = ["each job's id, its last error, hashes of its values".to_owned()]
             .into_iter()
             .chain(stored)
             .collect();
+        let lists = claims.ids.iter().filter(|id| id.is_list);
+        let lists = lists.map(|id| {
+            format!(
+                "{} writes one item at a time, so a long list takes longer.",
+                in_quotes(&id.node)
+            )
+        });
+        cost.sentences.extend(lists);
         cost.sentences.extend([
             format!("It needs n8n {LEAST_N8N} or later."),
             format!(

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::picture::picture;
-use super::{CREATE_TABLE, ProofPart, RepairReport};
+use super::{CREATE_TABLE, ProofPart, RepairReport, deploy};
 use crate::drill::outcome::today;
 use crate::drill::report::html::{caveat, document};
 use crate::drill::report::text::mark;
@@ -24,6 +24,7 @@ impl RepairReport {
             "What the proof found",
             &failed.iter().map(statement).collect::<Vec<_>>(),
         );
+        page += &section(deploy::TITLE, &self.before_deploying());
         if self.is_accepted() {
             page += &picture("Before", &self.original, &self.original);
             page += &picture("After", &self.repair.workflow, &self.original);
@@ -32,7 +33,7 @@ impl RepairReport {
         let remaining: Vec<_> = remaining
             .map(|[title, why, fix]| format!("{title}. {why} {fix}"))
             .collect();
-        let reviews: Vec<_> = self.reviews().into_iter().chain(self.review_steps()).collect();
+        let reviews = Vec::from_iter(self.review_steps());
         let columns = [
             section(if self.is_accepted() { "Changes" } else { "Tried" }, &self.changes()),
             section("Cost", &self.cost().map(|cost| cost.sentences).unwrap_or_default()),

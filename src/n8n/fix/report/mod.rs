@@ -1,6 +1,7 @@
-//! The report of `ackdrop fix`: what was changed, its `cost`, and the parts of the proof. `text`, `html` and `json` render it.
+//! The report of `ackdrop fix`: what to know before you `deploy`, what was changed, its `cost`, and the parts of the proof. `text`, `html` and `json` render it.
 
 mod cost;
+mod deploy;
 mod html;
 mod picture;
 mod text;
@@ -10,7 +11,7 @@ use serde_json::{Value, json};
 use self::cost::Cost;
 use super::proof::{Differences, Harm, Rule};
 use super::repair::Repair;
-use crate::drill::findings::{capitalized, findings};
+use crate::drill::findings::findings;
 use crate::drill::report::{limits, set};
 use crate::drill::set::DrillSet;
 use crate::drill::verdict::Verdict;
@@ -30,6 +31,8 @@ pub(crate) struct RepairReport {
     /// None if nothing was changed.
     pub(crate) after: Option<(DrillSet, Differences)>,
     pub(crate) repair: Repair,
+    /// The scenarios that the user has left out.
+    pub(crate) skipped: Vec<String>,
     /// Where the repaired workflow is, if it was written.
     pub(crate) output: Option<String>,
 }
@@ -92,6 +95,9 @@ impl RepairReport {
             }
             RepairResult::Repaired if last == Verdict::Lost => {
                 "Repaired: nothing happened twice. As before, work can be lost."
+            }
+            RepairResult::Repaired if !self.reviews().is_empty() => {
+                "Repaired: nothing happened twice. An unknown outcome now needs a person."
             }
             RepairResult::Repaired => "Repaired: nothing happened twice, and no scenario ended worse.",
             RepairResult::Partial if last >= Verdict::Lost => {
@@ -210,17 +216,6 @@ impl RepairReport {
         parts
     }
 
-    /// Names what now goes to a person.
-    fn reviews(&self) -> Vec<String> {
-        let proof = self.after.iter().filter(|_| self.is_accepted());
-        let reviews = proof.flat_map(|(_, differences)| &differences.reviews);
-        let review = |(call, scenarios): (&String, &Vec<String>)| {
-            let scenarios = distinct(scenarios.clone()).join(", ");
-            format!("{}, if its outcome is unknown ({scenarios}).", capitalized(call))
-        };
-        reviews.map(review).collect()
-    }
-
     /// Says what to do with a job in review, if there can be one.
     fn review_steps(&self) -> Option<String> {
         let claims = self.repair.claims.as_ref().filter(|_| self.is_accepted())?;
@@ -230,7 +225,7 @@ impl RepairReport {
             .map_or("the table of claims".to_owned(), |(table, _)| table.title());
         Some(format!(
             "Look at the service whether the write took effect. In {table}, set the job's state to done if it did, and to retry if \
-             not. Then send the event again, or wait for the schedule."
+             not. Then press Retry in the failed execution, send the event again, or wait for the schedule."
         ))
     }
 
@@ -300,6 +295,11 @@ impl RepairReport {
             .into_iter()
             .chain(notes)
             .chain(self.not_compared())
+            .chain(
+                self.after
+                    .iter()
+                    .flat_map(|(_, differences)| differences.untried.clone()),
+            )
             .chain(substitutions.iter().map(|text| format!("{CREDENTIAL_REMARK}: {text}")))
             .chain(assumed.iter().map(|text| format!("Assumed: {text}")))
             .chain((!untried.is_empty()).then(|| format!("Not tried: {}", untried.join("; "))))
@@ -330,11 +330,19 @@ impl RepairReport {
         });
         let remaining = self.remaining().into_iter();
         let remaining = remaining.map(|[title, why, fix]| json!({"title": title, "why": why, "fix": fix}));
+        let needs_handler = self.is_accepted() && self.repair.needs_error_workflow;
+        let handler = Vec::from_iter(needs_handler.then(|| deploy::ERROR_WORKFLOW.to_owned()));
+        let times = self
+            .after
+            .as_ref()
+            .and_then(|(_, differences)| differences.response_times);
+        let times = times.map(|[before, after]| json!({"before": before.as_secs_f64(), "after": after.as_secs_f64()}));
         json!({
             "result": result, "sentence": sentence, "output": self.output, "changes": changes.collect::<Value>(),
+            "before_deploying": self.before_deploying(), "ids": self.used_ids(), "response_seconds": times, "skipped": self.skipped,
             "other_changes": self.repair.other_changes, "declined": self.repair.declined, "reviews": self.reviews(), "cost": self.cost(), "create_table": self.create_table(),
             "proof": proof.collect::<Value>(), "remaining": remaining.collect::<Value>(),
-            "notes": ([self.repair.declined.clone(), self.all_notes()].concat()),
+            "notes": ([self.repair.declined.clone(), self.all_notes(), handler].concat()),
             "before": set::json(&self.before), "after": self.after.as_ref().map(|(after, _)| set::json(after)),
         })
     }

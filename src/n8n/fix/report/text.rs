@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::{ProofPart, RepairReport};
+use super::{ProofPart, RepairReport, deploy};
 use crate::drill::report::set;
 use crate::drill::report::text::{headline, mark, wrapped};
 use crate::terminal::printable;
@@ -19,14 +19,12 @@ impl RepairReport {
         let remaining = self.remaining().into_iter();
         let remaining = remaining.map(|[title, why, fix]| format!("{title}. {why} {fix}"));
         let sections = [
-            ("Before", vec![set::summary(&self.before)]),
+            (deploy::TITLE, self.before_deploying()),
+            ("The original", vec![set::summary(&self.before)]),
             (if self.is_accepted() { "Changes" } else { "Tried" }, self.changes()),
             ("Not repaired", self.repair.declined.clone()),
             ("Proof", self.proof().into_iter().flat_map(part).collect()),
-            (
-                "Goes to a person",
-                self.reviews().into_iter().chain(self.review_steps()).collect(),
-            ),
+            ("When a job is in review", Vec::from_iter(self.review_steps())),
             ("Cost", self.cost().map(|cost| cost.sentences).unwrap_or_default()),
             ("What remains", remaining.collect()),
             ("Note", self.all_notes()),

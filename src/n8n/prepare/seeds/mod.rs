@@ -11,7 +11,7 @@ mod tables;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Map, Value};
 
-pub(crate) use self::rows::{Samples, lookup_expressions};
+pub(crate) use self::rows::{Samples, conditions, lookup_expressions};
 pub(crate) use self::tables::{Table, table_name, tables};
 use super::values::with_run;
 use crate::n8n::model::Node;
