@@ -55,6 +55,10 @@ impl Deployment {
             }
             // One that the workflow has created stays, as in production.
             let is_own = !self.active.is_empty() && wanted.get(&name).is_some_and(|table| table.is_own);
+            // The drill of another workflow may have replaced it with one of the same name.
+            if self.tables.get(&name).is_some_and(|(known, _)| *known != id) {
+                self.tables.remove(&name);
+            }
             if is_own || self.tables.contains_key(&name) {
                 self.delete_rows(&format!("{path}/{id}")).await?;
                 ids.insert(name, id);
