@@ -154,7 +154,7 @@ class Instance(lab.World):
         self.fault(mode="fail-before-commit", provider="smtp", on=2)
         for _ in range(2):
             self.post("tickets", order="17", guests=guests)
-        job = "Send ticket: 17"
+        job = "Send ticket: 17-b"
         expect("in review", (self.counts("message", "delivery"), self.rows(job)[0]["state"]), ((2, 0), "review"))
         self.rows(job, state="retry")
         for _ in range(2):

@@ -26,6 +26,7 @@ PRODUCTION = pathlib.Path(__file__).parent / "production"
 SLOW = ["killed", "lease", "hang", "late-commit", "outage", "error-answer", "error-500", "error-503", "error-504", "manual-retry"]
 QUICK = [f"--skip={scenario}" for scenario in SLOW]
 SAMPLE_SKIPS = ["never-arrived", "recipient-rejected", "redelivered-last", "two-events", "recovery-no-answer"]
+FEW = [*QUICK, *(f"--skip={name}" for name in SAMPLE_SKIPS)]
 # The repairs that each workflow with a duplicate gets.
 KNOWN = {
     WORKFLOWS / "1-naive.json": {"no-retry", "claim"},
@@ -52,6 +53,20 @@ KNOWN = {
     CASES / "sub-workflow-mails.json": {"no-retry", "claim"},
     CASES / "worker-and-sweeper.json": {"claim"},
 }
+# The ids that only the owner of a list knows.
+IDS = {
+    "rows.json": ["$json.order"],
+    "by-position.json": ["$json.order"],
+    "sheet-send-then-mark.json": ["$json.order"],
+    "worker-and-sweeper.json": ["$('Unsent').item.json.order"],
+    "tickets.json": ["{{ $json.body.order }}-{{ $('Guests').item.json.seat }}"],
+    "too-few-items.json": ["{{ $json.body.order }}-{{ $('Lines').item.json.name }}"],
+    "weekly-billing.json": ["$json.invoice"],
+}
+
+
+def ids_of(source):
+    return [f"--id={one}" for one in IDS.get(source.name, [])]
 
 
 def reviews(drill, call):
@@ -69,7 +84,7 @@ class Repairs(Verdicts):
         return done, json.loads(done.stdout or "{}"), file.with_suffix(".fixed.json")
 
     def repaired(self, source, *flags):
-        done, report, output = self.fix(source, *flags)
+        done, report, output = self.fix(source, *ids_of(source), *flags)
         why = [report.get("proof"), report.get("remaining"), done.stderr[-500:]]
         expect(f"exit code and result, with {why}", (done.returncode, report.get("result")), (0, "repaired"))
         expect("the verdict before", report["before"]["verdict"], "duplicate")
@@ -94,18 +109,24 @@ class Repairs(Verdicts):
 
     def order(self):
         """a charge and an email get a claim, and all else stays as the owner had it"""
-        page, few = self.folder / "proof.html", [*QUICK, *(f"--skip={name}" for name in SAMPLE_SKIPS)]
-        report, output = self.repaired(REPAIRS / "order.json", "--html", page, *([] if IS_FULL else few))
+        page = self.folder / "proof.html"
+        report, output = self.repaired(REPAIRS / "order.json", "--html", page, *([] if IS_FULL else FEW))
         repairs = [(change["node"], change["repair"]) for change in report["changes"]]
         expect(
             "the repairs", repairs, [(node, repair) for node in ("Charge", "Send receipt") for repair in ("no-retry", "claim")]
         )
         expect_in("what goes to a person", '"Send receipt", if its outcome is unknown', str(report["reviews"]))
+        first = " ".join(report["before_deploying"])
+        for part in ("is body.order of", "Now needs a person", "response time", "Set an error workflow"):
+            expect_in("what the report begins with", part, first)
+            expect_in("the page before its pictures", part, page.read_text().split("<figure")[0])
+        expect("whether it names skipped scenarios", "Skipped" in first, not IS_FULL)
+        expect("the checks on a known event", [report["proof"][part]["holds"] for part in ("same_event", "changed_values")], [True] * 2)
         expect("the executions a month", report["cost"]["executions_a_month"], 30)
         unsure = [cell for cell in report["after"]["cells"] if (cell["call"], cell["fault"]) == (2, "no-answer")]
         expect("the unsure email", [(cell["review"], cell["count"]) for cell in unsure], [(True, 1)])
         before, after = (json.loads(file.read_text()) for file in (REPAIRS / "order.json", output))
-        for field in before.keys() - {"nodes", "connections"}:
+        for field in before.keys() - {"nodes", "connections", "nodeGroups"}:
             expect(field, after[field], before[field])
         nodes = {node["name"]: node for node in after["nodes"]}
         for node in before["nodes"]:
@@ -117,7 +138,7 @@ class Repairs(Verdicts):
         expect(
             "the nodes beside the email",
             beside,
-            [f"{verb} Send receipt" for verb in ("Claim", "Route", "Record", "Stop", "Unfinished")],
+            [f"{verb} Send receipt" for verb in ("Claim", "Route", "Stop", "Unfinished", "Record", "Result")],
         )
         expect("places that two nodes share", len({tuple(node["position"]) for node in nodes.values()}), len(nodes))
         expect("traces of the copy", [word for word in ("127.0.0.1", '"ackdrop: ', "{run}") if word in output.read_text()], [])
@@ -134,6 +155,17 @@ class Repairs(Verdicts):
         for source, wanted in KNOWN.items():
             runner.check(f"the repair of {source.name}", check, source, wanted)
 
+    def edited(self):
+        """a repair that replaces an earlier one of the same workflow keeps its table, although the original has another node"""
+        flow, output = json.loads((PRODUCTION / "lead-429.json").read_text()), self.folder / "lead.fixed.json"
+        flow["nodes"].append({"name": "Note", "type": "n8n-nodes-base.noOp", "typeVersion": 1, "position": [0, 300], "parameters": {}})
+        source = self.folder / "lead-edited.json"
+        source.write_text(json.dumps(flow))
+        shutil.copy(PRODUCTION / "lead-429.e21226d9.json", output)
+        tables = set(re.findall(r"ackdrop_claims_\w+", output.read_text()))
+        self.repaired(source, "--id", "$json.body.event_id", "-o", output, *FEW)
+        expect("the tables", set(re.findall(r"ackdrop_claims_\w+", output.read_text())), tables)
+
     def twice(self):
         """a repaired workflow is left as it is"""
         _, output = self.repaired(CASES / "stripe-trigger-mails.json", *QUICK)
@@ -141,16 +173,21 @@ class Repairs(Verdicts):
         expect("exit code, result and output", (done.returncode, report["result"], again.exists()), (0, "unchanged", False))
 
     def unclear_id(self):
-        """the id of a customer, or of a row that is due again each day, is offered and not chosen"""
-        for name, candidate in (("customer.json", "$json.body.customer_id"), ("reminders.json", "$json.invoice")):
-            done, _, output = self.fix(REPAIRS / name, *QUICK)
+        """the id of a customer, of a row or of a list's item is offered and not chosen, and that of a row also with a period"""
+        for source, candidate in (
+            (REPAIRS / "customer.json", "$json.body.customer_id"),
+            (REPAIRS / "reminders.json", "$json.invoice"),
+            (PRODUCTION / "dues.json", '{{ $json.id }}-{{ $now.format("yyyy-MM") }}'),
+            (PRODUCTION / "guests.json", "{{ $json.body.booking_id }}-{{ $('Unpaid guests').item.json.name }}"),
+        ):
+            done, _, output = self.fix(source, *QUICK)
             expect("exit code and output", (done.returncode, output.exists()), (2, False))
-            expect_in("the candidates", f"--id '{candidate}'", done.stderr)
+            expect_in("the candidates", candidate, [shlex.split(line)[1] for line in re.findall(r"  --id .*", done.stderr)])
 
     def outbox(self):
         """the rows that one trigger adds are the events of a schedule, and the id may be a column that no node reads"""
         done, _, _ = self.fix(REPAIRS / "outbox.json", *QUICK)
-        expect("the candidates", re.findall(r"--id '(.*)'", done.stderr), ["$json.email", "$json.reply"])
+        expect("the candidates", re.findall(r"--id '(\$.*)'", done.stderr), ["$json.email", "$json.reply"])
         _, output = self.repaired(REPAIRS / "outbox.json", "--id", "$json.ticket", *QUICK)
         for event_id in ("$('Ready').item.json.ticket", "$('Question').first().json.body.message_id"):
             expect_in("the claims", event_id, output.read_text())
@@ -164,9 +201,10 @@ class Repairs(Verdicts):
         expect("the nodes that read by position", [node["name"] for node in own if re.search(r"[^.]\$node\[", str(node))], [])
 
     def too_few_items(self):
-        """an email that reads a position which the webhook lacks still fails, and keeps a refused one of its job in review"""
-        _, report, _ = self.fix(REPAIRS / "too-few-items.json", *QUICK)
-        expect("what fails", [name for name, part in report["proof"].items() if not part["holds"]], ["still_finishes"])
+        """the second email of a list reads a position that the webhook lacks, and no repair hides that the original fails there"""
+        source = REPAIRS / "too-few-items.json"
+        _, report, output = self.fix(source, *ids_of(source), *QUICK)
+        expect("result and output", (report["result"], output.exists()), ("rejected", False))
 
     def constant_id(self):
         """the proof rejects a claim on a constant"""
@@ -195,7 +233,7 @@ class Repairs(Verdicts):
         expect("an unsure email, and a refused one", (cells["no-answer"], cells["rate-limited"]), ((1, True), (1, False)))
         nodes = {node["name"]: node["parameters"] for node in json.loads(output.read_text())["nodes"]}
         expect("what the model is told", nodes["Send mail"]["description"], "Send a message in Gmail")
-        expect_in("what the tool reads", "$('Record Announce')", str(nodes["Send mail"]))
+        expect_in("what the tool reads", "$('Result Announce')", str(nodes["Send mail"]))
         expect("the subject", nodes["Send mail call"]["subject"], "=Order {{ $json.subject }}")
 
     def called_agent(self):
@@ -351,6 +389,7 @@ def main():
         "known",
         "harmful",
         "twice",
+        "edited",
         "unclear_id",
         "ids",
         "outbox",

@@ -237,7 +237,8 @@ fn question(all: &[UnclearId]) -> String {
             ),
             Unnamed::Item(list) => (
                 format!(
-                    "{} can give several items, and their order may change. Name a value that each has for itself.",
+                    "{} can give several items, and their order may change. Name a value that each has for itself.\n\
+                     If it never gives more than one, put a Limit node behind it instead.",
                     in_quotes(list)
                 ),
                 format!("$({}).item.json.FIELD", Value::from(list.as_str())),

@@ -96,7 +96,7 @@ fn one_row_teaches_the_drill_a_node_type() {
     );
     assert_eq!(sample, json!({"code": "T-{run}", "text": "Text {run}"}));
     assert!(
-        repairs.contains("repair of second runs: claim Email, claim Stamp"),
+        repairs.contains(r#"candidates: ["$json.code"]"#) && repairs.contains("claim Email, claim Stamp"),
         "{repairs}"
     );
 }

@@ -269,7 +269,11 @@ fn candidates(guards: Guards<'_>, node: &Node) -> Vec<String> {
             columns.chain(filters).map(|column| vec![Step::Field(column)])
         });
     found.splice(..0, keys.filter(|key| paths.contains(key)));
-    let of_service = node.row().event_id.clone();
+    // A Data Table gives the id of a deleted row to a later one.
+    let mut writers = guards.graph.nodes_named(guards.writers(node.name()));
+    let reuses_ids = node.is("dataTable") && writers.any(|writer| guards.types.operation(writer).deletes());
+    found.retain(|path| !reuses_ids || script(path) != "$json.id");
+    let of_service = node.row().event_id.clone().filter(|_| !reuses_ids);
     if found.is_empty() && of_service.is_none() {
         found = paths;
     }

@@ -84,9 +84,14 @@ impl<'g> Way<'g> {
                 && !is_claim_node(node)
                 && !returned(script).iter().all(keeps_count);
         }
+        let (operation, query) = (types.operation(node), node.text("query").to_lowercase());
+        let words: Vec<_> = query.split([' ', '\n', ';']).filter(|word| !word.is_empty()).collect();
         let is_limited = (parameters["limit"] == 1 && parameters["returnAll"] != true)
-            || parameters["options"]["returnFirstMatch"] == true;
-        let lists = access(types, node).reads && (types.operation(node).is_list() || uses_server(node));
+            || parameters["options"]["returnFirstMatch"] == true
+            || words.starts_with(&["insert"])
+            || words.ends_with(&["limit", "1"]);
+        let is_query = uses_server(node) && ["executeQuery", "select", "find", "aggregate"].contains(&&*operation.name);
+        let lists = access(types, node).reads && (operation.is_list() || is_query);
         let splits = node.row().splits_items && !node.row().passes_items && !node.row().calls_workflow;
         (lists && !is_limited) || splits
     }
