@@ -99,7 +99,7 @@ class Repairs(Verdicts):
     def logic(self):
         """the scripts of the claim logic pass their own tests"""
         node = pathlib.Path(self.installed, "node_modules/node/bin/node")
-        done = subprocess.run([node, "--test", lab.HERE / "claim_logic.test.mjs"], capture_output=True, text=True, timeout=120)
+        done = subprocess.run([node, "--test", *lab.HERE.glob("claim_*.test.mjs")], capture_output=True, text=True, timeout=120)
         expect(f"the exit code, with {done.stdout[-2000:]}", done.returncode, 0)
 
     def harmful(self):
