@@ -15,6 +15,7 @@ test('only a status, an SMTP code or a message for one cause frees the job, and 
   for (const outcome of [
     DECLINED,
     failure('The service is receiving too many requests from you'),
+    failure('Bad request - please check your parameters (item 0)'),
     failure('The service refused the connection - perhaps it is offline'),
     failure('The DNS server returned an error, perhaps the server is offline'),
     failure('422 - {"error": "no such table"}'),

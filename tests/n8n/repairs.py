@@ -29,7 +29,7 @@ SAMPLE_SKIPS = ["never-arrived", "recipient-rejected", "redelivered-last", "two-
 FEW = [*QUICK, *(f"--skip={name}" for name in SAMPLE_SKIPS)]
 # The repairs that each workflow with a duplicate gets.
 KNOWN = {
-    WORKFLOWS / "1-naive.json": {"no-retry", "claim"},
+    WORKFLOWS / "1-naive.json": {"key", "no-retry", "claim"},
     REPAIRS / "airtable.json": {"upsert"},
     # The result of the second write equals its input.
     REPAIRS / "equal-results.json": {"claim"},

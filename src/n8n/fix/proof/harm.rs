@@ -210,8 +210,12 @@ fn has_usual_content(baseline: &Baseline, call: usize, run: &Run) -> bool {
     let expected = &baseline.expected[baseline.calls[call].main];
     let pattern = expected.pattern.without(KEY_FIELD);
     let effects = state::effects(&run.requests, &run.id, &baseline.assumptions);
-    let mut alike = effects.iter().filter(|effect| effect.class == expected.effect.class);
-    alike.any(|effect| pattern.score(&effect.signature).fits())
+    let alike = || effects.iter().filter(|effect| effect.class == expected.effect.class);
+    // One update of several rows may come in parts, if the finished rows go on before a refused one.
+    let words = expected.effect.signature.words();
+    let parts = alike().filter(|effect| effect.change.action == Action::Changed);
+    let parts = parts.filter(|effect| effect.signature.words() == words);
+    alike().any(|effect| pattern.score(&effect.signature).fits()) || parts.count() > 1
 }
 
 fn often(count: usize) -> String {

@@ -146,6 +146,9 @@ impl Claim {
         let Row { canvas, added, .. } = row;
         *canvas.output(&exit, 0) = next;
         self.rewrite_references(canvas, &graph, &beside, &exit);
+        if groups.len() == 1 && self.ids().is_some() && graph.helpers(write).is_empty() {
+            groups::align(canvas, &Graph::new("", &canvas.json), &added);
+        }
         groups::add(canvas, &added, groups);
     }
 

@@ -4,8 +4,11 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::canvas::{Canvas, elements, name};
+use super::canvas::{Canvas, ROW, elements, name};
 use crate::n8n::model::{Graph, list, text};
+
+/// How far above its topmost node n8n draws a collapsed group.
+pub(super) const HEADER: i64 = 128;
 
 /// Nodes that belong together.
 #[derive(Debug)]
@@ -38,6 +41,33 @@ pub(super) fn add(canvas: &mut Canvas, added: &[String], groups: Vec<Group>) {
         let ids: Value = group.nodes.iter().map(|node| canvas.id_of(node)).collect();
         let group = json!({"id": id, "name": name, "description": group.description, "nodeIds": ids});
         elements(&mut canvas.json["nodeGroups"]).push(group);
+    }
+}
+
+/// Moves nodes down, so that their collapsed group stands in the line of the first. They stay if another node is in the way, or if n8n
+/// would then run a branch beside them first.
+pub(super) fn align(canvas: &mut Canvas, graph: &Graph, nodes: &[String]) {
+    let places: Vec<_> = nodes.iter().map(|node| canvas.position(node)).collect();
+    let (Some((_, line)), Some(top)) = (places.first().copied(), places.iter().map(|(_, y)| *y).min()) else {
+        return;
+    };
+    let shift = line - top + HEADER;
+    let others: Vec<_> = graph
+        .names()
+        .filter(|node| !nodes.iter().any(|own| own == node))
+        .collect();
+    let is_in_the_way = others.iter().map(|node| canvas.position(node)).any(|(x, y)| {
+        let mut moved = places.iter();
+        moved.any(|(left, top)| (x - left).abs() < ROW && (y - top - shift).abs() < ROW)
+    });
+    let branches = others.iter().map(|node| graph.outputs(node).concat());
+    let mut beside = branches.filter(|next| next.contains(&nodes[0].as_str())).flatten();
+    if is_in_the_way || beside.any(|node| node != nodes[0] && (line..=line + shift).contains(&canvas.position(node).1))
+    {
+        return;
+    }
+    for (node, (x, y)) in nodes.iter().zip(places) {
+        canvas.edit(node, |node| node["position"] = json!([x, y + shift]));
     }
 }
 

@@ -14,7 +14,7 @@ use crate::n8n::model::{AGE_LIMIT_MINUTES, FIELD, Graph, is_claims_entry, list, 
 
 pub(super) const ROW: i64 = 192;
 /// The height of the note's text above the nodes.
-const TEXT_HEIGHT: i64 = 368;
+const TEXT_HEIGHT: i64 = 304;
 
 /// The time between two scheduled sweeps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,14 +52,16 @@ impl SweepInterval {
 /// Adds the nodes below the owner's.
 pub(super) fn add(canvas: &mut Canvas, table: &ClaimTable, interval: SweepInterval) {
     let (left, bottom) = canvas.corner();
-    let top = bottom + ROW;
+    let top = bottom + ROW / 2;
     let at = |column: i64, row: i64| (left + 48 + column * STEP, top + TEXT_HEIGHT + row * ROW);
     let (trigger, output) = entry(canvas, at(0, 0));
+    let sweeper = add_row(canvas, [interval.trigger()], at(0, 1));
+    // Collapsed, the rest stands in the line of the first trigger.
+    let at = |column: i64, row: i64| (at(column, row).0 + 96, at(column, row).1 + groups::HEADER);
     let [calls, plan, decide, tables] =
         ["Claim or sweep", "Plan updates", "Decide", FIND_TABLE].map(|name| canvas.free_name(name));
     let nodes = table.nodes(&reference(&tables));
     let names = [("calls", &*calls), ("plan", &plan), ("decide", &decide)];
-    let sweeper = add_row(canvas, [interval.trigger()], at(0, 1));
     // A group may have only one way in.
     let first = [node(&calls, "noOp", 1.0, &json!({}))].into_iter().chain(nodes.open);
     let fork = switch("Stuck, job or sweep?", "$json.next", &["stuck", "job", "sweep"]);

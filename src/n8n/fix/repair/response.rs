@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::canvas::{Canvas, STEP, node};
+use super::canvas::{Canvas, ROW, STEP, node};
 use crate::n8n::analysis::is_fork;
 use crate::n8n::model::{Graph, Node, fields_of};
 
@@ -91,7 +91,7 @@ pub(super) fn respond_by_node(canvas: &mut Canvas, write: &str) -> Option<()> {
     let fallback = canvas.free_name("Respond if no item");
     canvas.add(
         unavailable(&fallback),
-        canvas.place_below((canvas.position(row[1]).0, lowest)),
+        canvas.place_below((canvas.position(row[1]).0, lowest + 3 * ROW)),
     );
     canvas.connect(webhook.name(), 0, &fallback, 0);
     canvas.edit(webhook.name(), |node| {

@@ -141,6 +141,7 @@ function statusOf(message) {
     ['Method not allowed - please check you are using the right HTTP method', 405],
     ['The service is receiving too many requests from you', 429],
     ["Try spacing your requests out using the batching settings under 'Options'", 429],
+    ['Slack error response: "ratelimited"', 429],
   ]);
   const [, first, last] = /^(?:(\d{3}) - |Request failed with status code (\d{3})$)/.exec(message) ?? [];
   return statuses.get(message) ?? (Number(first ?? last) || undefined);
@@ -150,7 +151,9 @@ function statusOf(message) {
 function refusalOf(call) {
   // Says whether a write has certainly had no effect.
   if (!call.failed) return isDeclined(call) ? 'declined' : undefined;
-  const status = Number(call.status) || statusOf(call.error);
+  // Gmail's node adds the number of the item.
+  const message = String(call.error).replace(/ \(item \d+\)$/, '');
+  const status = Number(call.status) || statusOf(message);
   if (status === 402) return 'declined';
   // After a 408, a 409 or a proxy's 499, a request may still be at work.
   if (status) return status >= 400 && status < 499 && status !== 408 && status !== 409 ? 'refused' : undefined;
@@ -163,9 +166,9 @@ function refusalOf(call) {
     // Nothing was sent, for want of a connection, a token or a recipient.
     /^(connect ECONNREFUSED|getaddrinfo (ENOTFOUND|EAI_AGAIN)) /,
     /^(The service refused the connection - |The connection cannot be established, |The DNS server returned an error, )/,
-    /^(The credential .* needs to be reconnected\.|OAuth credentials not connected|No recipients defined)$/,
+    /^(The credential .* needs to be reconnected\.|OAuth credentials not connected|No recipients defined|Invalid email address)$/,
   ];
-  return refusals.some(pattern => pattern.test(call.error)) ? 'refused' : undefined;
+  return refusals.some(pattern => pattern.test(message)) ? 'refused' : undefined;
 }
 
 /** @type {(calls: Json[], row: Json) => Json} */
