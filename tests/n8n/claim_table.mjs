@@ -1,4 +1,4 @@
-// What n8n does around the scripts of a repair, with a table in memory. Each `yield` is a point at which another execution may run.
+// What n8n does around the scripts of a repair, with a table in memory. Each `yield` lets another execution run.
 
 import { collect, decide, plan, reply, stop } from '../../src/n8n/fix/repair/scripts.js'
 

@@ -126,7 +126,11 @@ class NoSkips:
         order = self.checkout(self.fixed("checkout"))
         # A connection has its scope only after the login.
         for step, status, scope in (("greeting", 421, "default"), ("dot", 550, self.name)):
-            self.admin("_faults", {"mode": "refuse", "provider": "smtp", "step": step, "status": status, "on": 1, "scope": scope}, scope=scope)
+            self.admin(
+                "_faults",
+                {"mode": "refuse", "provider": "smtp", "step": step, "status": status, "on": 1, "scope": scope},
+                scope=scope,
+            )
             expect(f"the statuses after {status}", [order(step)[0] for _ in range(2)], [500, 200])
         expect("emails", self.counts("message"), (2,))
 

@@ -121,7 +121,11 @@ class Repairs(Verdicts):
             expect_in("what the report begins with", part, first)
             expect_in("the page before its pictures", part, page.read_text().split("<figure")[0])
         expect("whether it names skipped scenarios", "Skipped" in first, not IS_FULL)
-        expect("the checks on a known event", [report["proof"][part]["holds"] for part in ("same_event", "changed_values")], [True] * 2)
+        expect(
+            "the checks on a known event",
+            [report["proof"][part]["holds"] for part in ("same_event", "changed_values")],
+            [True] * 2,
+        )
         expect("the executions a month", report["cost"]["executions_a_month"], 30)
         unsure = [cell for cell in report["after"]["cells"] if (cell["call"], cell["fault"]) == (2, "no-answer")]
         expect("the unsure email", [(cell["review"], cell["count"]) for cell in unsure], [(True, 1)])
@@ -158,7 +162,9 @@ class Repairs(Verdicts):
     def edited(self):
         """a repair that replaces an earlier one of the same workflow keeps its table, although the original has another node"""
         flow, output = json.loads((PRODUCTION / "lead-429.json").read_text()), self.folder / "lead.fixed.json"
-        flow["nodes"].append({"name": "Note", "type": "n8n-nodes-base.noOp", "typeVersion": 1, "position": [0, 300], "parameters": {}})
+        flow["nodes"].append(
+            {"name": "Note", "type": "n8n-nodes-base.noOp", "typeVersion": 1, "position": [0, 300], "parameters": {}}
+        )
         source = self.folder / "lead-edited.json"
         source.write_text(json.dumps(flow))
         shutil.copy(PRODUCTION / "lead-429.e21226d9.json", output)
@@ -201,7 +207,7 @@ class Repairs(Verdicts):
         expect("the nodes that read by position", [node["name"] for node in own if re.search(r"[^.]\$node\[", str(node))], [])
 
     def too_few_items(self):
-        """the second email of a list reads a position that the webhook lacks, and no repair hides that the original fails there"""
+        """the second email of a list reads a position that the webhook lacks, and no repair hides that failure"""
         source = REPAIRS / "too-few-items.json"
         _, report, output = self.fix(source, *ids_of(source), *QUICK)
         expect("result and output", (report["result"], output.exists()), ("rejected", False))

@@ -1,8 +1,8 @@
-//! Which claims would keep an outdated result, because a write uses the result of another.
+//! Which claims would do harm, because of what the workflow does with the result or the error of a write.
 
 use std::collections::BTreeSet;
 
-use super::RepeatedWrite;
+use super::{RepeatedWrite, Repetition};
 use crate::drill::wording::in_quotes;
 use crate::n8n::analysis::{Guards, is_fork};
 use crate::n8n::model::{Graph, Node, node_references, strings_in};
@@ -64,4 +64,18 @@ fn uses(graph: &Graph, reader: &str, source: &str, passes_forks: bool) -> bool {
         derived.insert(node.name());
     }
     reader != source && behind.contains(reader) && reads(graph.get(reader), &derived)
+}
+
+impl RepeatedWrite {
+    /// Returns why no repair would keep what the owner has built for a failure, and what the owner can do.
+    pub(crate) fn obstacle(&self) -> Option<String> {
+        let branch = match &self.how {
+            Repetition::Loop => "its error branch leads back to it".to_owned(),
+            Repetition::Resend(other) => format!("{} sends the same after its error", in_quotes(other)),
+            _ => return None,
+        };
+        Some(format!(
+            "{branch}. Put an If on that branch which lets only a refusal through, such as a 429, and run this command again"
+        ))
+    }
 }

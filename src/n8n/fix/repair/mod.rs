@@ -1,7 +1,8 @@
 //! Patches the owner's workflow so that the writes which a drill saw twice happen once. Nothing here runs n8n.
 //!
 //! `planner` chooses the repair for each write, and `assembly` puts them into the file. `dependence` and `lists` say where a claim would
-//! do harm. `event_id` finds what names an event, unless there is a `given_id`. `in_place` adds a key or an upsert.
+//! do harm. `event_id` finds what names an event among its `id_fields`, unless there is a `given_id`. `in_place` adds a key or an
+//! upsert.
 //!
 //! `claim` puts nodes beside a write and collapses them into `groups`. Their `calls` check the write's `values` and store its
 //! `read_fields`, and the webhook gets its `response`. `logic` adds what they share: the `scripts`, and the nodes of `tables` for one
@@ -17,6 +18,7 @@ mod event_id;
 mod expressions;
 mod given_id;
 mod groups;
+mod id_fields;
 mod in_place;
 mod lists;
 mod logic;

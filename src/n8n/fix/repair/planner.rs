@@ -387,17 +387,3 @@ impl Planner<'_> {
         }
     }
 }
-
-impl RepeatedWrite {
-    /// Returns why no repair would keep what the owner has built for a failure, and what the owner can do.
-    pub(crate) fn obstacle(&self) -> Option<String> {
-        let branch = match &self.how {
-            Repetition::Loop => "its error branch leads back to it".to_owned(),
-            Repetition::Resend(other) => format!("{} sends the same after its error", in_quotes(other)),
-            _ => return None,
-        };
-        Some(format!(
-            "{branch}. Put an If on that branch which lets only a refusal through, such as a 429, and run this command again"
-        ))
-    }
-}

@@ -1,7 +1,7 @@
 // The Code nodes of a repair. Each gets the body of an exported function, and the functions that follow it.
 // `{…}` stands for the name of a node.
 //
-// A job is one write of one item. Its row has two JSON columns. `items` has the hashes of the written values and the executions that came.
+// A job is one write of one item. Its row has two JSON columns. `items` has the hashes of its values and the latest executions.
 // `results` has one entry: the list of the write's results, or else how its last attempt ended.
 
 /** @typedef {any} Json */
@@ -36,7 +36,7 @@ function nameJob(calls, open) {
   const id = typeof given === 'object' && given ? JSON.stringify(given) : String(given ?? '');
   if (id === '' || /\bundefined\b/.test(id)) return { error: `This event has no id, so "${write}" was not run` };
   if (calls.length > 1 && !comesOnce) {
-    return { error: `"${write}" was not run, because it got ${calls.length} items for one id. Repair it with an --id for each item` };
+    return { error: `"${write}" was not run, because it got ${calls.length} items for one id. Each needs an --id of its own` };
   }
   // A tool waits for a person once one of its calls may have taken effect.
   const values = digest ? ` (values ${digest})` : '';
@@ -45,7 +45,8 @@ function nameJob(calls, open) {
     if (values && row.job.includes(values)) return true;
     return row.state === 'review' && (!holdMinutes || minutesSince(row) < holdMinutes);
   });
-  const job = `${write}${isHeld ? ' (not run)' : ''}: ${id}${values}${from ? ` of ${from}` : ''}${round ? ` (round ${round + 1})` : ''}`;
+  const job = `${write}${isHeld ? ' (not run)' : ''}: ${id}${values}${from ? ` of ${from}` : ''}`
+    + `${round ? ` (round ${round + 1})` : ''}`;
   return { job, isHeld, hasLiveKey: open.some(row => row.job === job && minutesSince(row) < keyMinutes) };
 }
 
@@ -102,7 +103,8 @@ function decideClaim({ write, execution, run, values, ignored, onError }, row, {
   const changed = Object.keys(hashes).filter(name => (stored.hashes?.[name] ?? hashes[name]) !== hashes[name]);
   if (changed.length > 0) {
     const advice = 'If it is a new job, it needs another id. To write it anyway, set its state to retry';
-    return { outcome: 'failed', error: `"${job}" was not run, because it came before with another ${changed.join(', ')}. ${advice}` };
+    const error = `"${job}" was not run, because it came before with another ${changed.join(', ')}. ${advice}`;
+    return { outcome: 'failed', error };
   }
   if (row.state === 'done') {
     const change = { holder, items: JSON.stringify({ hashes: stored.hashes, executions }) };
@@ -226,12 +228,13 @@ function replyToClaim(calls, { job, isHeld, outcome, values, key, results, error
   if (outcome === 'done') return skipped('done', { results });
   const claims = rows.filter(row => row.job === job && row.state !== 'retry');
   if (job && !(outcome === 'new' && claims.length > 0 && claims.every(row => row.holder === values.holder))) {
-    // The other items of an event go on past one in review. They wait for one that is under way, so that one execution finishes them all.
+    // The other items of an event go on past one in review. They stop at one that is under way, whose execution does them.
     const fails = isRetry || (list === 'items' && outcome === 'review');
     return skipped(fails ? 'failed' : 'unfinished', { error: `Under way or in review: ${job}` });
   }
-  // `index` is the only place for a value beside an item's fields. By it, Record also knows that a failed node has passed its input on.
-  return calls.map(({ item, binary }, index) => ({ ...paired(item, index, binary), index: { job, holder: values?.holder, key } }));
+  // `index` is the only place for a value beside an item's fields. By it, Record knows that a failed node has passed its input on.
+  const index = { job, holder: values?.holder, key };
+  return calls.map(({ item, binary }, at) => ({ ...paired(item, at, binary), index }));
 }
 
 /** @type {(calls: Json[], decision: Json) => Item[]} */
@@ -272,11 +275,13 @@ export function collect($, $input) {
   const outcomes = $input.all().map(({ json: { ackdrop: own } }) => {
     const isSecond = own.state !== 'failed' && own.job && jobs.has(own.job);
     jobs.add(own.job);
-    return isSecond ? { ...own, state: 'failed', error: `"${own.job}" came twice, so its id does not tell the items apart` } : own;
+    const error = `"${own.job}" came twice, so its id does not tell the items apart`;
+    return isSecond ? { ...own, state: 'failed', error } : own;
   });
   const goesOn = outcomes[0].list === 'rows' || outcomes.every(({ state }) => state === 'done');
   return outcomes.flatMap(({ state, error, execution, results, files }, item) => {
-    if (state === 'failed' || !goesOn) return [{ json: { ackdrop: { state: 'failed', error, execution } }, pairedItem: { item } }];
+    const failure = { ackdrop: { state: 'failed', error, execution } };
+    if (state === 'failed' || !goesOn) return [{ json: failure, pairedItem: { item } }];
     /** @type {Json[]} */
     const own = state === 'done' ? results : [];
     return own.map((json, at) => ({ json, pairedItem: { item }, ...(files?.[at] && { binary: files[at] }) }));
