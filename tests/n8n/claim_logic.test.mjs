@@ -130,6 +130,12 @@ test('items that share an id, or have none, are not written and do not pass for 
   assert.deepEqual(both.map(({ json }) => json.ackdrop.state), ['failed', 'failed'])
 })
 
+test('an error branch may lead back to the write after a refusal, and not after a success', () => {
+  const table = new Table({ onError: 'continueRegularOutput' })
+  const ends = [failure('', 429), {}, {}].map((outcome) => alone(table.item('1', { id: 'a' }, () => outcome)).ackdrop?.state)
+  assert.deepEqual(ends, [undefined, undefined, 'failed'])
+})
+
 test('the rows of earlier releases hold, and one for several items is not matched by position', () => {
   const after = (row) => {
     const table = new Table({ keyMinutes: 60 })

@@ -182,7 +182,11 @@ impl Claim {
             // A row in review must not hold up the rows behind it.
             Some(batches) => Unfinished::NextBatch(batches),
             None if beside.list.is_some() && ids.are_rows() => Unfinished::Skip,
-            None => response::for_unfinished(graph, write),
+            None => match response::for_unfinished(graph, write) {
+                // The loop would end there, and nobody would learn of the items behind it.
+                Unfinished::Skip if innermost_loop(graph, write).is_some() => Unfinished::Fail,
+                usual => usual,
+            },
         };
         // A group has one way out. A write with further connections stays between two groups, and Check takes the dead ends off Route.
         let stays_outside = beside.list.is_none() && (own.has_error_output() || !graph.helpers(write).is_empty());

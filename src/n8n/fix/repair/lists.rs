@@ -8,7 +8,7 @@ use super::given_id::GivenId;
 use super::values;
 use crate::drill::wording::in_quotes;
 use crate::n8n::analysis::{Guards, access, uses_server};
-use crate::n8n::model::{Graph, Node, is_claim_node};
+use crate::n8n::model::{Graph, Node, is_claim_node, node_references, strings_in};
 
 /// What an expression can read only while the write has all its items at once.
 const OF_ALL_ITEMS: [&str; 6] = [
@@ -107,19 +107,90 @@ impl<'g> Way<'g> {
             .any(|node| feeders.contains(&node))
     }
 
+    fn has_several_branches(self) -> bool {
+        let graph = self.guards.graph;
+        let behind_trigger = graph.reachable_from(self.trigger);
+        let is_joint = |node: &str| {
+            let is_return = |from: &str| is_loop(graph.get(node)) && graph.reaches(node, from);
+            let earlier = behind_trigger.iter().filter(|from| !is_return(from));
+            let wires = earlier.flat_map(|from| graph.outputs(from).concat());
+            !graph.get(node).is("merge") && wires.filter(|next| *next == node).count() > 1
+        };
+        graph.upstream(self.write).into_iter().chain([self.write]).any(is_joint)
+    }
+
+    /// Returns a node that marks the rows, and may get one that the claim has held back.
+    fn blind_mark(self, batches: Option<&'g str>) -> Option<&'g str> {
+        let Guards { graph, types } = self.guards;
+        let rows = self.rows?;
+        // In a loop, the nodes behind the write lead to it, too.
+        let mut before = graph.upstream(self.write);
+        before.retain(|node| leads_to(graph, vec![rows], node, self.write));
+        let is_mark = |name: &&str| {
+            let (node, operation) = (graph.get(name), types.operation(graph.get(name)));
+            let changes = operation.is_update() || operation.unlists() || operation.name == "executeQuery";
+            (changes || node.row().request) && *name != self.write && !before.contains(name)
+        };
+        let is_blind = |mark: &&str| {
+            let has_own_branch = |node: &'g str| {
+                graph.outputs(node).iter().any(|next| {
+                    // The other outputs of a fork have other rows. But a loop gives all its rows when it is done.
+                    let has_same_rows = Some(node) == batches || leads_to(graph, next.clone(), self.write, node);
+                    let others = next
+                        .iter()
+                        .copied()
+                        .filter(|next| *next != self.write && !before.contains(next));
+                    has_same_rows && leads_to(graph, others.collect(), mark, batches.unwrap_or(self.write))
+                })
+            };
+            let reads_all = |node: &Node| {
+                let mut named = strings_in(node.parameters()).into_iter().flat_map(node_references);
+                named.any(|(name, rest)| {
+                    let is_list = before.contains(&name) && graph.reachable_from(rows).contains(name);
+                    is_list && (rest.starts_with(").all(") || node.mentions("$items("))
+                })
+            };
+            let mut between = graph
+                .upstream(mark)
+                .into_iter()
+                .chain([*mark])
+                .filter(|node| !before.contains(node));
+            let mut with_rows = before
+                .iter()
+                .copied()
+                .filter(|node| graph.reachable_from(rows).contains(node));
+            with_rows.any(has_own_branch) || between.any(|node| node != self.write && reads_all(graph.get(node)))
+        };
+        self.guards.writers(rows).filter(is_mark).find(is_blind)
+    }
+
     /// Returns why the write cannot take one item at a time, and what its owner can do.
     pub(super) fn obstacle(self, splitter: Option<&str>) -> Option<String> {
         let graph = self.guards.graph;
         let (write, batches) = (graph.get(self.write), innermost_loop(graph, self.write));
-        let is_in_cycle = graph
-            .successors(self.write)
-            .any(|next| graph.reaches(next.name(), self.write));
-        if is_in_cycle && batches.is_none() {
+        // A way back for errors repeats only a refused write. Any other repeat fails.
+        let is_for_errors = write.continues_on_error() && !write.has_error_output();
+        let next = graph.outputs(self.write).into_iter().next().unwrap_or_default();
+        if batches.is_none() && !is_for_errors && next.iter().any(|next| graph.reaches(next, self.write)) {
             return Some(
                 "a loop runs it several times for one event, and only their order tells these writes apart. \
                  Make a list of them, in which each item has an id"
                     .to_owned(),
             );
+        }
+        if !self.is_list(splitter) && batches.is_none() {
+            return None;
+        }
+        if let Some(mark) = self.blind_mark(batches) {
+            return Some(format!(
+                "{} would also mark a row whose write is in review. Put it behind this write, and let it read only its own item",
+                in_quotes(mark)
+            ));
+        }
+        if graph.original["settings"]["executionOrder"] != "v1" && self.has_several_branches() {
+            let why = "several branches lead to it, and the legacy execution order would mix their items. \
+                       In the workflow's settings, choose the order v1";
+            return Some(why.to_owned());
         }
         if !self.is_list(splitter) {
             return None;
@@ -166,6 +237,12 @@ pub(super) fn innermost_loop<'g>(graph: &'g Graph, write: &str) -> Option<&'g st
         is_loop(graph.get(node)) && graph.reaches(write, node) && leads_to(graph, body.unwrap_or_default(), write, node)
     };
     graph.upstream(write).into_iter().find(is_around)
+}
+
+/// Returns whether a node gets the items of a write, in the same round of its loop.
+pub(super) fn is_behind(graph: &Graph, write: &str, node: &str) -> bool {
+    let end = innermost_loop(graph, write).unwrap_or(write);
+    node != end && leads_to(graph, graph.outputs(write).concat(), node, end)
 }
 
 /// Returns whether these nodes lead to a node without passing another.

@@ -359,7 +359,7 @@ impl Planner<'_> {
             text += &format!(", and tries an unknown outcome again only within {}", time_span(time));
         }
         self.plan.step(node, "claim", text);
-        let checked = values::checked(self.guards, node, |source| ids.has_several(self.guards.graph, source));
+        let checked = values::checked(self.guards, node, &ids);
         self.plan.claims.push(Claim {
             safe_retries,
             decline_field: all.iter().find_map(|one| one.decline_field.clone()),

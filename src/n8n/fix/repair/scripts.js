@@ -87,7 +87,7 @@ function decideClaim({ write, execution, run, values, ignored, onError }, row, {
   const taken = { state: 'pending', holder, items: JSON.stringify({ hashes, executions }) };
   const key = `${job}/0/${entry?.attempt ?? 0}`;
 
-  if (stored.executions?.includes(execution)) {
+  if (stored.executions?.includes(execution) && row.state !== 'retry') {
     // The second item must not pass for the first when it comes alone.
     const change = row.state === 'done' ? { state: 'review', reported: false } : undefined;
     return { change, outcome: 'failed', error: `"${job}" came twice in one execution, so its id does not tell the items apart` };

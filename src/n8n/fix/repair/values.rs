@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use super::event_id::EventIds;
 use super::expressions::{accessor, or_null, reference};
+use super::lists::is_behind;
 use crate::n8n::analysis::{Guards, access, expression_of, passes};
 use crate::n8n::model::{
     Node, Step, TriggerKind, field_references, fields_of, list, strings_in, text, whole_references,
@@ -40,6 +42,12 @@ const VOLATILE: [&str; 13] = [
 /// The parameters of an HTTP Request that carry tokens and keys.
 const HEADERS: [&str; 2] = ["headerParameters", "jsonHeaders"];
 
+struct Scope<'g> {
+    guards: Guards<'g>,
+    /// The nodes that update a row after its write. If such a row comes again with other values, it is due anew, so they are checked.
+    marks: BTreeSet<&'g str>,
+}
+
 /// A field of a node's item, or with an empty path the whole item.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Field<'g> {
@@ -64,17 +72,22 @@ pub(super) struct Checked {
     pub(super) ignored: BTreeSet<String>,
 }
 
-/// Returns the values of a write. `has_several` says of a node whether the write's items come from different items of it.
-pub(super) fn checked(guards: Guards<'_>, write: &str, has_several: impl Fn(&str) -> bool) -> Checked {
+/// Returns the values of a write.
+pub(super) fn checked<'g>(guards: Guards<'g>, write: &'g str, ids: &EventIds) -> Checked {
     let (graph, mut checked) = (guards.graph, Checked::default());
-    let (mut open, mut seen) = (of_write(guards, write), BTreeSet::new());
+    let rows = ids.all.iter().filter(|id| id.is_per_item);
+    let rows = graph.nodes_named(rows.map(|id| id.source.as_str()));
+    let marks = rows.flat_map(|rows| guards.writers(rows.name()));
+    let marks = marks.filter(|mark| is_behind(graph, write, mark)).collect();
+    let scope = &Scope { guards, marks };
+    let (mut open, mut seen) = (of_write(scope, write), BTreeSet::new());
     let input = graph.before(write);
     while let Some(field) = open.pop() {
         if !seen.insert(field.clone()) {
             continue;
         }
-        if !is_stable(guards, &field, &mut BTreeSet::new()) {
-            open.extend(origin(guards, &field).parts);
+        if !is_stable(scope, &field, &mut BTreeSet::new()) {
+            open.extend(origin(scope, &field).parts);
             continue;
         }
         let steps: Vec<_> = field.path.iter().cloned().map(Step::Field).collect();
@@ -84,7 +97,11 @@ pub(super) fn checked(guards: Guards<'_>, write: &str, has_several: impl Fn(&str
         let (name, code) = if input == [field.node] {
             (name, format!("$json{path} ?? null"))
         } else {
-            let item = if has_several(field.node) { ".item" } else { ".first()" };
+            let item = if ids.has_several(graph, field.node) {
+                ".item"
+            } else {
+                ".first()"
+            };
             let code = or_null(&format!("{}{item}.json{path} ?? null", reference(field.node)));
             (format!("{}.{name}", field.node), code)
         };
@@ -93,7 +110,7 @@ pub(super) fn checked(guards: Guards<'_>, write: &str, has_several: impl Fn(&str
             let updated = graph.upstream(write).into_iter();
             checked
                 .ignored
-                .extend(updated.flat_map(|node| updated_columns(guards, node)));
+                .extend(updated.flat_map(|node| updated_columns(scope, node)));
             checked.ignored.extend(OF_ONE_DELIVERY.map(str::to_owned));
         }
     }
@@ -102,13 +119,15 @@ pub(super) fn checked(guards: Guards<'_>, write: &str, has_several: impl Fn(&str
 
 /// Returns the nodes on whose items it depends what a write sends.
 pub(super) fn sources<'g>(guards: Guards<'g>, write: &'g str) -> BTreeSet<&'g str> {
-    let (mut open, mut seen) = (of_write(guards, write), BTreeSet::new());
+    let marks = BTreeSet::new();
+    let scope = &Scope { guards, marks };
+    let (mut open, mut seen) = (of_write(scope, write), BTreeSet::new());
     while let Some(field) = open.pop() {
         if seen.insert(field.clone()) {
-            let (parts, node) = (origin(guards, &field).parts, guards.graph.get(field.node));
+            let (parts, node) = (origin(scope, &field).parts, scope.guards.graph.get(field.node));
             let is_result = parts.is_empty() && !node.is("set");
             open.extend(if is_result {
-                read_by(guards, node, node.parameters())
+                read_by(scope, node, node.parameters())
             } else {
                 parts
             });
@@ -118,25 +137,25 @@ pub(super) fn sources<'g>(guards: Guards<'g>, write: &'g str) -> BTreeSet<&'g st
 }
 
 /// Returns what a node reads for its own work, with its model and tools.
-fn of_write<'g>(guards: Guards<'g>, write: &str) -> Vec<Field<'g>> {
-    let (graph, node) = (guards.graph, guards.graph.get(write));
+fn of_write<'g>(scope: &Scope<'g>, write: &str) -> Vec<Field<'g>> {
+    let (graph, node) = (scope.guards.graph, scope.guards.graph.get(write));
     let helpers = graph.nodes_named(graph.helpers(write));
     let own = [node]
         .into_iter()
         .chain(helpers)
         .flat_map(|one| fields_of(one.parameters()));
     let own = own.filter(|(name, _)| !HEADERS.contains(&name.as_str()));
-    let mut fields: Vec<_> = own.flat_map(|(_, value)| read_by(guards, node, value)).collect();
+    let mut fields: Vec<_> = own.flat_map(|(_, value)| read_by(scope, node, value)).collect();
     let is_mapped = node.row().reads_by_expression || node.parameters()["columns"]["mappingMode"] == "defineBelow";
     let passes_all = node.calls_workflow() && list(&node.parameters()["workflowInputs"]["schema"]).next().is_none();
     if passes_all || node.mentions("autoMapInputData") || (fields.is_empty() && !is_mapped) {
-        fields.extend(of_input(guards, node, &[]));
+        fields.extend(of_input(scope, node, &[]));
     }
     fields
 }
 
-fn of_input<'g>(guards: Guards<'g>, node: &Node, path: &[String]) -> Vec<Field<'g>> {
-    let graph = guards.graph;
+fn of_input<'g>(scope: &Scope<'g>, node: &Node, path: &[String]) -> Vec<Field<'g>> {
+    let graph = scope.guards.graph;
     // What comes back to a Loop Over Items is not what it gives to its body.
     let is_return = |earlier: &&str| node.is("splitInBatches") && graph.reaches(node.name(), earlier);
     let mut earlier = graph.before(node.name());
@@ -151,16 +170,16 @@ fn of_input<'g>(guards: Guards<'g>, node: &Node, path: &[String]) -> Vec<Field<'
 }
 
 /// Returns the fields that some parameters of a node read. Of a list, it is the whole.
-fn read_by<'g>(guards: Guards<'g>, node: &Node, parameters: &Value) -> Vec<Field<'g>> {
+fn read_by<'g>(scope: &Scope<'g>, node: &Node, parameters: &Value) -> Vec<Field<'g>> {
     let mut found = Vec::new();
     for text in strings_in(parameters) {
         for (source, path) in paths_read(text) {
             match source {
-                Some(name) => found.extend(guards.graph.node(&name).map(|node| Field {
+                Some(name) => found.extend(scope.guards.graph.node(&name).map(|node| Field {
                     node: node.name(),
                     path,
                 })),
-                None => found.extend(of_input(guards, node, &path)),
+                None => found.extend(of_input(scope, node, &path)),
             }
         }
     }
@@ -179,28 +198,28 @@ fn paths_read(text: &str) -> Vec<(Option<String>, Vec<String>)> {
     fields.chain(wholes.map(|node| (node, Vec::new()))).collect()
 }
 
-fn is_stable<'g>(guards: Guards<'g>, field: &Field<'g>, seen: &mut BTreeSet<Field<'g>>) -> bool {
+fn is_stable<'g>(scope: &Scope<'g>, field: &Field<'g>, seen: &mut BTreeSet<Field<'g>>) -> bool {
     if !seen.insert(field.clone()) {
         return true;
     }
-    let Origin { is_volatile, parts } = origin(guards, field);
-    !is_volatile && parts.iter().all(|part| is_stable(guards, part, seen))
+    let Origin { is_volatile, parts } = origin(scope, field);
+    !is_volatile && parts.iter().all(|part| is_stable(scope, part, seen))
 }
 
-fn origin<'g>(guards: Guards<'g>, Field { node: name, path }: &Field<'g>) -> Origin<'g> {
-    let (graph, types, node) = (guards.graph, guards.types, guards.graph.get(name));
+fn origin<'g>(scope: &Scope<'g>, Field { node: name, path }: &Field<'g>) -> Origin<'g> {
+    let (graph, types, node) = (scope.guards.graph, scope.guards.types, scope.guards.graph.get(name));
     let made_of = |parameters: &Value, more: Vec<Field<'g>>| {
         let code = parameters.to_string().to_lowercase();
         Origin {
             is_volatile: VOLATILE.iter().any(|word| code.contains(word)),
-            parts: [read_by(guards, node, parameters), more].concat(),
+            parts: [read_by(scope, node, parameters), more].concat(),
         }
     };
     let given = |is_volatile| Origin {
         is_volatile,
         ..Origin::default()
     };
-    let (store, input) = (access(types, node), || of_input(guards, node, path));
+    let (store, input) = (access(types, node), || of_input(scope, node, path));
     let passed_on = || if passes(graph, name) { input() } else { Vec::new() };
     let is_of_delivery = path
         .first()
@@ -216,15 +235,21 @@ fn origin<'g>(guards: Guards<'g>, Field { node: name, path }: &Field<'g>) -> Ori
     } else if node.row().script {
         let own = made_of(node.parameters(), passed_on());
         match own.parts.is_empty() {
-            true => made_of(node.parameters(), of_input(guards, node, &[])),
+            true => made_of(node.parameters(), of_input(scope, node, &[])),
             false => own,
         }
     } else if passes(graph, name) {
         made_of(&Value::Null, input())
     } else if node.is_ai() || node.calls_workflow() || node.row().never_writes || node.is("dateTime") {
+        // Nodes such as Date & Time and Crypto add a field to their input.
+        let kept = if node.is_ai() || node.calls_workflow() {
+            Vec::new()
+        } else {
+            input()
+        };
         Origin {
             is_volatile: true,
-            parts: of_write(guards, name),
+            parts: [of_write(scope, name), kept].concat(),
         }
     } else if store.writes || types.writes(node) {
         given(true)
@@ -233,7 +258,7 @@ fn origin<'g>(guards: Guards<'g>, Field { node: name, path }: &Field<'g>) -> Ori
             is_of_delivery
                 || path
                     .first()
-                    .is_some_and(|first| updated_columns(guards, name).contains(first)),
+                    .is_some_and(|first| updated_columns(scope, name).contains(first)),
         )
     } else {
         // It only reshapes its items.
@@ -243,16 +268,21 @@ fn origin<'g>(guards: Guards<'g>, Field { node: name, path }: &Field<'g>) -> Ori
             .filter(|part| !part.is_empty())
             .map(str::to_owned)
             .collect();
-        made_of(node.parameters(), of_input(guards, node, &split))
+        made_of(node.parameters(), of_input(scope, node, &split))
     }
 }
 
 /// Returns the columns that the workflow itself changes in the records that a node reads, such as a status or a balance.
-fn updated_columns<'g>(guards: Guards<'g>, reader: &'g str) -> BTreeSet<String> {
-    let (graph, mut columns) = (guards.graph, BTreeSet::new());
-    for update in graph.nodes_named(guards.writers(reader)) {
+fn updated_columns<'g>(scope: &Scope<'g>, reader: &'g str) -> BTreeSet<String> {
+    let (graph, mut columns) = (scope.guards.graph, BTreeSet::new());
+    for update in graph.nodes_named(
+        scope
+            .guards
+            .writers(reader)
+            .filter(|update| !scope.marks.contains(update)),
+    ) {
         columns.extend(assigned_in_sql(&update.text("query")));
-        if !guards.types.operation(update).is_update() {
+        if !scope.guards.types.operation(update).is_update() {
             continue;
         }
         let parameters = update.parameters();

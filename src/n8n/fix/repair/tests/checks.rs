@@ -32,6 +32,19 @@ fn order_with(kind: &str, parameters: &Value, description: &str) -> Value {
     order
 }
 
+/// Gives nodes these outputs in place of their own.
+fn connect(file: &mut Value, wires: &[(&str, &[&[&str]])]) {
+    let ends = |next: &&[&str]| {
+        Value::from_iter(
+            next.iter()
+                .map(|node| json!({"node": node, "type": "main", "index": 0})),
+        )
+    };
+    for (node, outputs) in wires {
+        file["connections"][node] = json!({"main": Value::from_iter(outputs.iter().map(ends))});
+    }
+}
+
 fn checked(file: &Value, id: &str) -> String {
     charge(file, &[id]).unwrap().claims.unwrap().ids[0].checked.join(" ")
 }
@@ -63,6 +76,12 @@ fn a_claim_checks_what_comes_from_the_event_and_not_what_changes_with_each_execu
         script("return [{json: {text: $json.body.name + Date.now()}}];"),
         "Order.body.name"
     );
+    let date =
+        json!({"operation": "formatDate", "date": "={{ $json.body.day }}", "options": {"includeInputFields": true}});
+    assert_eq!(
+        of("n8n-nodes-base.dateTime", date, "={{ $json.body.name }}"),
+        "Order.body.day Order.body.name"
+    );
     let prompt = json!({"promptType": "define", "text": "=Thank {{ $json.body.name }}"});
     assert_eq!(
         of("@n8n/n8n-nodes-langchain.agent", prompt, "={{ $json.output }}"),
@@ -71,10 +90,73 @@ fn a_claim_checks_what_comes_from_the_event_and_not_what_changes_with_each_execu
 }
 
 #[test]
-fn a_claim_checks_the_columns_of_a_row_except_those_that_the_workflow_changes() {
+fn a_claim_checks_the_columns_of_a_row_except_those_that_the_workflow_changes_before_the_write() {
     let mut billing = file("production/weekly-billing");
-    billing["nodes"][2]["parameters"]["currency"] = json!("={{ $json.status }} {{ $json.row_number }}");
-    assert_eq!(checked(&billing, "invoice"), "amount card customer invoice");
+    billing["nodes"][2]["parameters"] = json!({
+        "resource": "charge", "operation": "create",
+        "amount": "={{ $('Open invoices').item.json.amount }}",
+        "currency": "={{ $('Open invoices').item.json.status }} {{ $('Open invoices').item.json.row_number }}",
+    });
+    assert_eq!(checked(&billing, "invoice"), "amount status");
+    connect(
+        &mut billing,
+        &[
+            ("Open invoices", &[&["Mark paid"]]),
+            ("Mark paid", &[&["Charge"]]),
+            ("Charge", &[]),
+        ],
+    );
+    assert_eq!(checked(&billing, "invoice"), "Open invoices.amount");
+}
+
+#[test]
+fn a_mark_that_would_get_a_row_in_review_is_declined() {
+    let declined = |wires: &[(&str, &[&[&str]])], mark_reads: &str| {
+        let mut rows = file("repairs/rows");
+        rows["nodes"][5]["parameters"]["columns"]["value"]["order"] = json!(mark_reads);
+        connect(&mut rows, wires);
+        let findings = repeating(&rows, &ORDER[1..]);
+        repair_with(&rows, &findings, &with_ids(&["order"])).0.declined.concat()
+    };
+    let (own, why) = ("={{ $('Unsent').item.json.order }}", "would also mark");
+    assert_eq!(declined(&[], own), "");
+    let when_done: [(_, &[&[_]]); 3] = [
+        ("Each row", &[&["Mark sent"], &["Send receipt"]]),
+        ("Send receipt", &[&["Each row"]]),
+        ("Mark sent", &[]),
+    ];
+    assert!(declined(&when_done, own).contains(why));
+    let without_loop: [(_, &[&[_]]); 3] = [("Unsent", &[&["Send receipt"]]), ("Each row", &[]), ("Mark sent", &[])];
+    assert_eq!(declined(&without_loop, own), "");
+    assert!(declined(&without_loop, "={{ $('Unsent').all()[$itemIndex].json.order }}").contains(why));
+    let beside: [(_, &[&[_]]); 2] = [("Unsent", &[&["Send receipt", "Mark sent"]]), ("Send receipt", &[])];
+    assert!(declined(&[&without_loop[..], &beside].concat(), own).contains(why));
+}
+
+#[test]
+fn two_branches_into_a_list_are_declined_only_in_the_legacy_order() {
+    let mut billing = file("production/weekly-billing");
+    let fork = json!({"name": "Student?", "type": "n8n-nodes-base.if", "typeVersion": 2.2, "position": [300, 0], "parameters": {}});
+    billing["nodes"].as_array_mut().unwrap().push(fork);
+    connect(
+        &mut billing,
+        &[
+            ("Open invoices", &[&["Student?"]]),
+            ("Student?", &[&["Charge"], &["Charge"]]),
+        ],
+    );
+    assert_eq!(charge(&billing, &["invoice"]).unwrap().declined.concat(), "");
+    billing["settings"] = json!({});
+    assert!(charge(&billing, &["invoice"]).unwrap().declined[0].contains("legacy execution order"));
+}
+
+#[test]
+fn a_loop_behind_a_webhook_fails_at_an_unfinished_item_although_nobody_waits() {
+    let mut rows = file("repairs/rows");
+    rows["nodes"][0]["type"] = json!("n8n-nodes-base.webhook");
+    let ids = with_ids(&["$('Unsent').item.json.order"]);
+    let (_, graph) = repair_with(&rows, &repeating(&rows, &ORDER[1..]), &ids);
+    assert_eq!(graph.outputs("Route Send receipt")[3], ["Stop Send receipt"]);
 }
 
 #[test]
