@@ -2,7 +2,7 @@
 
 use super::stores::{access, keeps_history, uses_server, uses_static_data};
 use super::workflow_set::{Place, WorkflowSet};
-use crate::n8n::model::{Node, TriggerKind, is_claim, is_claims_sweeper, uses_claims};
+use crate::n8n::model::{Node, TriggerKind, is_claim, is_claim_logic, is_claims_sweeper, uses_claims};
 
 /// The words by which the names of a schedule's workflow or nodes say that it looks after unfinished jobs.
 const SWEEPER_WORDS: [&str; 9] = [
@@ -16,7 +16,9 @@ impl WorkflowSet {
     /// A reminder compares ages, too.
     pub(crate) fn is_sweeper_of(&self, schedule: &Place, worker: &Place) -> bool {
         let (workflow, trigger) = schedule;
-        let nodes = self.behind(schedule);
+        let mut nodes = self.behind(schedule);
+        // The claim logic of a repair has a sweep of its own.
+        nodes.retain(|(at, node)| !is_claim_logic(self.graph(*at), node.name()));
         let mut names: String = nodes.iter().map(|(_, node)| node.name()).collect();
         let mut triggers = self.own_triggers(*workflow).into_iter();
         if triggers.all(|other| self.is_alias(*workflow, other.name(), trigger)) {

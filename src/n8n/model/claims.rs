@@ -121,6 +121,12 @@ pub(crate) fn is_claims_entry(graph: &Graph, node: &str) -> bool {
     graph.get(node).is("noOp") && graph.successors(node).any(uses_claims)
 }
 
+/// Returns whether a node is one of those that all claims share.
+pub(crate) fn is_claim_logic(graph: &Graph, node: &str) -> bool {
+    let earlier = graph.upstream(node).into_iter().chain([node]);
+    is_claims_entry(graph, node) || graph.nodes_named(earlier).any(uses_claims)
+}
+
 /// Returns whether a schedule sweeps the claims of its workflow.
 pub(crate) fn is_claims_sweeper(graph: &Graph, trigger: &str) -> bool {
     let is_logic = |node: &Node| uses_claims(node) || is_claims_entry(graph, node.name());

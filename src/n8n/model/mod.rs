@@ -24,8 +24,9 @@ pub(crate) use self::catalog::{Catalog, NodeTypes, Property};
 pub(crate) use self::change::{Change, ChangeKind};
 pub(crate) use self::claims::{
     AGE_LIMIT, AGE_LIMIT_IN_SQL, AGE_LIMIT_MINUTES, EXECUTION_ID, FIELD, MCP_SCOPE, STOP_MESSAGE, TABLE_PREFIX,
-    claim_of, is_added_by_fix, is_claim, is_claim_node, is_claims_entry, is_claims_sweeper, is_moved_tool,
-    is_per_execution, is_record, is_route, is_stop, is_tool_caller, only_keeps_claims, stops_after_error, uses_claims,
+    claim_of, is_added_by_fix, is_claim, is_claim_logic, is_claim_node, is_claims_entry, is_claims_sweeper,
+    is_moved_tool, is_per_execution, is_record, is_route, is_stop, is_tool_caller, only_keeps_claims,
+    stops_after_error, uses_claims,
 };
 pub(crate) use self::execution::{ADDED, Execution, NodeRun};
 pub(crate) use self::expressions::{

@@ -120,3 +120,15 @@ fn a_group_of_the_owner_takes_the_new_nodes_or_is_dissolved() {
     assert!(!boxes(&dissolved.workflow).contains(&"Pay".to_owned()));
     assert!(dissolved.notes[0].contains("\"Pay\""));
 }
+
+#[test]
+fn a_schedule_with_a_claim_is_still_drilled_and_not_taken_for_a_sweeper() {
+    let outbox = file("repairs/outbox");
+    let mut findings = repeating(&outbox, &[("Reply", Repetition::SecondRun)]);
+    findings.repeated[0].site.trigger = "Tick".to_owned();
+    let (repair, _) = repair_with(&outbox, &findings, &with_ids(&["ticket"]));
+    let cases = crate::n8n::tests::workflows_of(&repair.workflow)
+        .cases(0, true)
+        .unwrap();
+    assert!(cases.iter().any(|case| case.trigger == "Tick"), "{cases:?}");
+}
