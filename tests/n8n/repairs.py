@@ -320,7 +320,7 @@ class Repairs(Verdicts):
         done, _, _ = self.fix(source, *QUICK)
         offered = dict(re.findall(r'One for "(.*)":\n  --id (.*)', done.stderr))
         expect("the triggers that one run asks for", sorted(offered), ["Form", "Hook"])
-        report, _ = self.repaired(source, "--id", hook, "--id", *shlex.split(offered["Form"]), *QUICK)
+        report, _ = self.repaired(source, "--id", hook, "--id", form, *QUICK)
         texts = {change["node"]: change["text"] for change in report["changes"]}
         for node, field in (("Welcome", "body.ref"), ("Forward", "Topic"), ("Relay", "update_id")):
             expect_in(f"the claim of {node}", field, texts[node])

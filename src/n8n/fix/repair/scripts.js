@@ -228,7 +228,7 @@ function replyToClaim(calls, { job, isHeld, outcome, values, key, results, error
   if (outcome === 'done') return skipped('done', { results });
   const claims = rows.filter(row => row.job === job && row.state !== 'retry');
   if (job && !(outcome === 'new' && claims.length > 0 && claims.every(row => row.holder === values.holder))) {
-    // The other items of an event go on past one in review. They stop at one that is under way, whose execution does them.
+    // The other items of an event go on past one in review. They stop at one that another execution is writing.
     const fails = isRetry || (list === 'items' && outcome === 'review');
     return skipped(fails ? 'failed' : 'unfinished', { error: `Under way or in review: ${job}` });
   }
