@@ -232,7 +232,7 @@ function replyToClaim(calls, { job, isHeld, outcome, values, key, results, error
     const fails = isRetry || (list === 'items' && outcome === 'review');
     return skipped(fails ? 'failed' : 'unfinished', { error: `Under way or in review: ${job}` });
   }
-  // `index` is the only place for a value beside an item's fields. By it, Record knows that a failed node has passed its input on.
+  // `index` is the only place for a value beside an item's fields. By it, Record sees a failed node pass its input on.
   const index = { job, holder: values?.holder, key };
   return calls.map(({ item, binary }, at) => ({ ...paired(item, at, binary), index }));
 }
