@@ -73,7 +73,8 @@ export class Table {
       if (json.ackdrop.state === 'unfinished' && this.settings.list === 'items') return { done: [], error: '503' }
       outcomes.push(json)
     }
-    const all = collect(undefined, node(outcomes)).map(({ json, pairedItem }) => ({ json, item: items[pairedItem.item] }))
+    const collected = collect(undefined, node(outcomes), { id: execution })
+    const all = collected.map(({ json, pairedItem }) => ({ json, item: items[pairedItem.item] }))
     const [failed, done] = [true, false].map((wanted) => all.filter(({ json }) => Boolean(json.ackdrop) === wanted))
     return { done, ...(failed.length > 0 && fail(failed.map(({ json }) => json), failed.map(({ item }) => item))) }
   }

@@ -124,13 +124,9 @@ class NoSkips:
     def smtp_refusals(self):
         """an email that the server has refused is sent when its order comes again"""
         order = self.checkout(self.fixed("checkout"))
-        # A connection has its scope only after the login.
-        for step, status, scope in (("greeting", 421, "default"), ("dot", 550, self.name)):
-            self.admin(
-                "_faults",
-                {"mode": "refuse", "provider": "smtp", "step": step, "status": status, "on": 1, "scope": scope},
-                scope=scope,
-            )
+        for step, status in (("greeting", 421), ("dot", 550)):
+            # A connection has no scope before its login.
+            lab.ask(f"{self.lab.url}/_faults", {"mode": "refuse", "provider": "smtp", "step": step, "status": status, "on": 1})
             expect(f"the statuses after {status}", [order(step)[0] for _ in range(2)], [500, 200])
         expect("emails", self.counts("message"), (2,))
 

@@ -262,14 +262,14 @@ function replyToRecord(calls, { job, outcome }) {
   });
   if (!list) return results;
   if (failures.length > 0 && stops) {
-    return [paired({ ackdrop: { state: 'failed', job, execution, list, error: `${job ?? write}: ${message(failures[0])}` } }, 0)];
+    return [paired({ ackdrop: { state: 'failed', job, list, error: `${job ?? write}: ${message(failures[0])}` } }, 0)];
   }
   const [jsons, files] = [results.map(({ json }) => json), results.map(({ binary }) => binary ?? null)];
-  return [paired({ ackdrop: { state: 'done', job, execution, list, results: jsons, files } }, 0)];
+  return [paired({ ackdrop: { state: 'done', job, list, results: jsons, files } }, 0)];
 }
 
-/** @type {($: Nodes, $input: Node) => Item[]} */
-export function collect($, $input) {
+/** @type {($: Nodes, $input: Node, $execution: { id: string }) => Item[]} */
+export function collect($, $input, $execution) {
   // Added by ackdrop fix. Gives the results of a list. Rows go on one by one, and the items of one event only together.
   const jobs = new Set();
   const outcomes = $input.all().map(({ json: { ackdrop: own } }) => {
@@ -279,8 +279,9 @@ export function collect($, $input) {
     return isSecond ? { ...own, state: 'failed', error } : own;
   });
   const goesOn = outcomes[0].list === 'rows' || outcomes.every(({ state }) => state === 'done');
-  return outcomes.flatMap(({ state, error, execution, results, files }, item) => {
-    const failure = { ackdrop: { state: 'failed', error, execution } };
+  return outcomes.flatMap(({ state, error, results, files }, item) => {
+    // After a Retry, some outcomes are those of the execution before.
+    const failure = { ackdrop: { state: 'failed', error, execution: $execution.id } };
     if (state === 'failed' || !goesOn) return [{ json: failure, pairedItem: { item } }];
     /** @type {Json[]} */
     const own = state === 'done' ? results : [];
