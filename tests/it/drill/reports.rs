@@ -140,8 +140,10 @@ async fn the_report_of_three_careless_calls_fits_one_screen_with_the_money_first
     }
     let script = r#"twice json "$A/hooks/paid" '{"o": '$0'}' && twice slack C1 "Order $0" && twice charge"#;
     let text = drill(&["--hold-limit", "100ms"], script).await.text();
+    // On a busy machine, the short hold limit can add a scenario, and the line that counts them then wraps.
+    let most_lines = 40 + usize::from(text.contains(" added, "));
     assert!(
-        text.lines().count() <= 40 && text.lines().all(|line| line.chars().count() <= 100),
+        text.lines().count() <= most_lines && text.lines().all(|line| line.chars().count() <= 100),
         "{text}"
     );
     let titles: Vec<_> = text.lines().filter(|line| line.starts_with('✗')).skip(1).collect();
