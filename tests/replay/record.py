@@ -1,5 +1,6 @@
 """Runs the recorder, which is a unit test, on the labelled programs and workflows, and compresses what it writes."""
 
+import contextlib
 import gzip
 import json
 import os
@@ -10,10 +11,16 @@ import tempfile
 
 import catalog
 import lab
+import postgres
 import verdicts
+from ports import free_port
+from runner import in_parallel
+from serving import Ackdrop
 
 HERE = pathlib.Path(__file__).resolve().parent
 PROGRAMS = HERE.parent / "verdicts/programs"
+SQL_PROGRAM = HERE / "insert_retried.py"
+PROGRAMS_AT_ONCE = 3
 # A workflow that has no recording yet gets these scenarios. One that has a recording keeps its own.
 NEW_SCENARIOS = ["no-answer", "redelivered-later"]
 
@@ -31,12 +38,20 @@ def save(name, value):
 
 
 def record_program(recorder, program):
-    with tempfile.TemporaryDirectory() as folder:
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory())
         output, seed = pathlib.Path(folder, "recording.json"), pathlib.Path(folder, "empty.toml")
         # With a seed, the drill starts a server of its own.
         seed.touch()
-        jobs = {str(output): ["--seed", str(seed), "--", sys.executable, "-B", str(program), "{run}"]}
-        subprocess.run(recorder, env=os.environ | {"CASE_DIR": folder, "RECORD_JOBS": json.dumps(jobs)}, check=True)
+        server, env = ["--seed", str(seed)], {"CASE_DIR": folder}
+        if program == SQL_PROGRAM:
+            upstream, port = stack.enter_context(postgres.running()), free_port()
+            postgres.sql(upstream, "CREATE TABLE invoices (order_id text, amount int)")
+            relay = f"database=127.0.0.1:{port},postgres://127.0.0.1:{upstream}"
+            server = ["--url", stack.enter_context(Ackdrop("--relay", relay)).url]
+            env["DATABASE"] = f"host=127.0.0.1 port={port} user=postgres sslmode=disable gssencmode=disable"
+        jobs = {str(output): [*server, "--", sys.executable, "-B", str(program), "{run}"]}
+        subprocess.run(recorder, env=os.environ | env | {"RECORD_JOBS": json.dumps(jobs)}, check=True)
         save(f"programs/{program.stem}", json.loads(output.read_text()))
 
 
@@ -63,15 +78,14 @@ def record_workflows(recorder, binary, installed, files):
 
 def main():
     binary, installed, *names = sys.argv[1:]
-    programs = {program.stem: program for program in sorted(PROGRAMS.glob("*.py")) if program.stem != "shop"}
+    programs = {program.stem: program for program in [*sorted(PROGRAMS.glob("*.py")), SQL_PROGRAM] if program.stem != "shop"}
     workflows = {file.removesuffix(".json"): file for file in verdicts.TRUTH}
     known = [*programs, *workflows]
     if unknown := set(names) - set(known):
         sys.exit(f"no such program or workflow: {', '.join(sorted(unknown))}. There are: {', '.join(known)}")
     recorder = build_recorder()
-    for name, program in programs.items():
-        if name in (names or known):
-            record_program(recorder, program)
+    chosen = [program for name, program in programs.items() if name in (names or known)]
+    in_parallel(lambda program: record_program(recorder, program), chosen, PROGRAMS_AT_ONCE)
     if files := [file for name, file in workflows.items() if name in (names or known)]:
         record_workflows(recorder, binary, installed, files)
 
