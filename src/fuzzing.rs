@@ -1,4 +1,4 @@
-//! What reads bytes from outside and has no public name, for `tests/fuzz`. No part of the library's interface.
+//! What reads bytes from outside and has no public name, for `tests/generated/fuzz`. No part of the library's interface.
 
 use std::sync::LazyLock;
 

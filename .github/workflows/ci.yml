@@ -23,7 +23,7 @@ jobs:
       - uses: actions/checkout@v5.0.0
         with:
           persist-credentials: false
-          fetch-depth: 0 # tests/semver reads the last release.
+          fetch-depth: 0 # tests/project/semver reads the last release.
       - run: rustup default 1.95.0 && rustup component add clippy rustfmt
       - uses: actions/cache@v5.0.1
         with:

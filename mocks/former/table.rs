@@ -1,4 +1,4 @@
-//! The hosts and routes of release d63206b. `tests/compat` checks them against recordings of that release.
+//! The hosts and routes of release d63206b. `tests/project/compat` checks them against recordings of that release.
 
 /// The mocks that rejected a request for which they had no route, so that none of their counts got another name.
 pub(super) const UNCHANGED: [&str; 4] = ["stripe", "orders", "webhook", "mailpit"];

@@ -1,4 +1,4 @@
-//! Mailpit's API over the inbox. `tests/clients/mailpit` runs its real clients.
+//! Mailpit's API over the inbox. `tests/providers/clients/mailpit` runs its real clients.
 
 use serde_json::{Value, json};
 

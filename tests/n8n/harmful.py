@@ -6,7 +6,7 @@ import pathlib
 from files import expect
 from verdicts import expect_in
 
-RELEASED = pathlib.Path(__file__).parents[1] / "compat/samples/format-1/workflows"
+RELEASED = pathlib.Path(__file__).parents[1] / "project/compat/samples/format-1/workflows"
 
 
 def with_key(flow, name, key):

@@ -1,10 +1,10 @@
-//! The comparison in `tests/stripe/oracle` has to cover every kind of object.
+//! The comparison in `tests/providers/stripe/oracle` has to cover every kind of object.
 
 use super::super::objects::ResourceKind;
 use super::super::routes::rows;
 
 /// The script with a recipe for each object to compare.
-const RECIPES: &str = include_str!("../../../tests/stripe/oracle/objects.py");
+const RECIPES: &str = include_str!("../../../tests/providers/stripe/oracle/objects.py");
 
 /// Kinds without a recipe, with the reason.
 const NONE: [(ResourceKind, &str); 2] = [
@@ -29,7 +29,7 @@ fn the_oracle_makes_an_object_of_every_kind() {
         let none = NONE.iter().any(|(exempt, _)| exempt == kind);
         assert_ne!(
             made, none,
-            "{kind:?}: `{object}` has no recipe in tests/stripe/oracle/objects.py, or is exempt and has one"
+            "{kind:?}: `{object}` has no recipe in tests/providers/stripe/oracle/objects.py, or is exempt and has one"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! Records real drills for the replays. `tests/replay/record` runs this with the drills that it wants.
+//! Records real drills for the replays. `tests/drill/replay/record` runs this with the drills that it wants.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

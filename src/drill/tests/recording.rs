@@ -1,4 +1,4 @@
-//! Records what a real drill observes, so that `replay` can judge it again without starting anything. `tests/replay/README.md` has the format.
+//! Records what a real drill observes, so that `replay` can judge it again without starting anything. `tests/drill/replay/README.md` has the format.
 
 use std::cell::RefCell;
 use std::sync::Arc;

@@ -40,13 +40,13 @@ pub(crate) fn names_in(folder: &str, ending: &str) -> Vec<String> {
 }
 
 pub(crate) fn read_recording<T: DeserializeOwned>(name: &str) -> T {
-    let file = std::fs::File::open(repository(&format!("tests/replay/{name}.json.gz")));
-    let file = file.unwrap_or_else(|error| panic!("{name} has no recording ({error}); run tests/replay/record"));
+    let file = std::fs::File::open(repository(&format!("tests/drill/replay/{name}.json.gz")));
+    let file = file.unwrap_or_else(|error| panic!("{name} has no recording ({error}); run tests/drill/replay/record"));
     serde_json::from_str(&std::io::read_to_string(flate2::read::GzDecoder::new(file)).unwrap()).unwrap()
 }
 
 pub(crate) fn assert_snapshot(name: &str, text: &str) {
-    let path = repository("tests/replay/snapshots");
+    let path = repository("tests/drill/replay/snapshots");
     insta::with_settings!({snapshot_path => path, prepend_module_to_snapshot => false, omit_expression => true}, {
         insta::assert_snapshot!(name, text);
     });
@@ -162,7 +162,7 @@ pub(crate) fn describe(report: &Value) -> String {
 
 #[test]
 fn each_labelled_program_gets_its_verdict_and_its_report() {
-    let mut programs = names_in("tests/verdicts/programs", ".py");
+    let mut programs = names_in("tests/drill/verdicts/programs", ".py");
     programs.retain(|name| name != "shop");
     assert!(programs.len() >= 24);
     let mut all = String::new();
@@ -171,7 +171,7 @@ fn each_labelled_program_gets_its_verdict_and_its_report() {
         let target = CommandTarget::new(vec![name.clone(), "{run}".to_owned()], BTreeMap::new(), None);
         let outcome = replay(&options_for(Arc::new(target)), recorded);
         // A program's docstring begins with its verdict.
-        let program = std::fs::read_to_string(repository(&format!("tests/verdicts/programs/{name}.py"))).unwrap();
+        let program = std::fs::read_to_string(repository(&format!("tests/drill/verdicts/programs/{name}.py"))).unwrap();
         let label = program
             .trim_start_matches('"')
             .split(':')

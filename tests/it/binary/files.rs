@@ -18,7 +18,7 @@ fn get(served: &Served, path: &str) -> String {
 
 #[test]
 fn config_seed_and_provider_are_read_in_every_encoding_and_beside_the_config() {
-    let provider = include_str!("../../compat/samples/format-1/shop.toml");
+    let provider = include_str!("../../project/compat/samples/format-1/shop.toml");
     let config = "seed = 'seed.JSON'\nprovider = ['shop.toml']\n";
     let files =
         [("c.toml", config), ("seed.JSON", SEED), ("shop.toml", provider)].map(|(name, text)| (name, encodings(text)));

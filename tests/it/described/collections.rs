@@ -1,4 +1,4 @@
-//! Collections in a user's provider file. `tests/services` checks those that are built in.
+//! Collections in a user's provider file. `tests/providers/services` checks those that are built in.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The manual: its links, and the pages that are generated from the code. `tests/docs` and `tests/readme` run its examples.
+//! The manual: its links, and the pages that are generated from the code. `tests/manual/docs` and `tests/manual/readme` run its examples.
 
 mod benchmarks;
 mod links;

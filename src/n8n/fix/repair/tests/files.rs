@@ -12,7 +12,7 @@ fn table(file: &Value) -> TableName {
 
 #[test]
 fn the_files_of_both_releases_are_recognised_and_a_new_repair_looks_for_their_tables() {
-    let released = |name: &str| file(&format!("../compat/samples/format-1/workflows/{name}"));
+    let released = |name: &str| file(&format!("../project/compat/samples/format-1/workflows/{name}"));
     for (old, original, write, id) in [
         (released("order.69eaaedb"), released("order"), "Charge", "body.order"),
         (
