@@ -8,7 +8,7 @@ need node nodejs
 need npm npm
 need_postgres
 
-lock=$root/src/n8n/runtime
+lock=$root/docker/n8n/npm
 # npm reports success even if it has skipped the scripts that bring Node and SQLite.
 is_sound() { "$1/node_modules/node/bin/node" -e "require('$1/node_modules/sqlite3')"; }
 # No script of a package is run but those of two: one puts Node's program there, the other builds n8n's own database. npm 12 runs

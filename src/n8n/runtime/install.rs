@@ -15,8 +15,8 @@ pub const USUAL_VERSION: &str = "2.41.1";
 const FIRST_IMAGE_ONLY: u32 = 3;
 
 /// The packages of the usual version. The tests install the same. `allowScripts` names those whose scripts npm 12 may run.
-const MANIFEST: &str = include_str!("package.json");
-const LOCK: &str = include_str!("package-lock.json");
+const MANIFEST: &str = include_str!("../../../docker/n8n/npm/package.json");
+const LOCK: &str = include_str!("../../../docker/n8n/npm/package-lock.json");
 /// Opens a database as the n8n whose program is the argument does. npm reports success even if it has skipped the build of `sqlite3`.
 const OPEN_DATABASE: &str = "new (require('module').createRequire(process.argv[1])('sqlite3').Database)(':memory:')";
 /// Where an installation has `n8n` and `node`.
