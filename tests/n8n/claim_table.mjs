@@ -1,6 +1,14 @@
 // What n8n does around the scripts of a repair, with a table in memory. Each `yield` lets another execution run.
 
-import { collect, decide, plan, reply, stop } from '../../src/n8n/fix/repair/scripts.js'
+import { readFileSync } from 'node:fs'
+
+/** Makes a function of a script, as a Code node does. */
+function script(name) {
+  const code = readFileSync(new URL(`../../src/n8n/fix/repair/scripts/${name}.js`, import.meta.url), 'utf8')
+  return new Function('$', '$input', '$execution', code)
+}
+
+const [plan, decide, reply, collect, stop] = ['plan', 'decide', 'reply', 'collect', 'stop'].map(script)
 
 const copy = (value) => JSON.parse(JSON.stringify(value))
 const node = (all) => ({ all: () => copy(all).map((json) => ({ json })), itemMatching: (at) => ({ json: all[at] }) })

@@ -10,4 +10,9 @@ export default [
   { files: ['**/*.cjs', 'tests/**'], languageOptions: { globals: globals.node } },
   // Browser tests have functions that run in the page.
   { files: ['src/page/**', 'tests/server/browser/**'], languageOptions: { globals: globals.browser } },
+  // n8n runs each of these as the body of a function.
+  {
+    files: ['src/n8n/fix/repair/scripts/*.js'],
+    languageOptions: { sourceType: 'commonjs', globals: { $: 'readonly', $input: 'readonly', $execution: 'readonly' } },
+  },
 ]

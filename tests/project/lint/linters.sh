@@ -5,13 +5,14 @@
 # shellcheck disable=SC2034 # Read by the files that source this one.
 LINTERS=(ruff-check ruff-format mypy eslint tsc shellcheck)
 
-# Reads the output of `new_files`, and prints the paths that the linter $1 takes. Tests need no type annotations.
+# Reads the output of `new_files`, and prints the paths that the linter $1 takes. Tests need no type annotations,
+# nor do the scripts of a repair, which are copied into users' workflows.
 files_for() {
     case $1 in
     ruff-*) sed -n 's/^python //p' ;;
     mypy) sed -n '\,^python tests/,d; \,/test_[^/]*$,d; s/^python //p' ;;
     eslint) sed -n 's/^javascript //p' ;;
-    tsc) sed -n '\,^javascript tests/,d; s/^javascript //p' ;;
+    tsc) sed -n '\,^javascript tests/,d; \,/repair/scripts/,d; s/^javascript //p' ;;
     shellcheck) sed -n 's/^shell //p' ;;
     esac
 }

@@ -14,7 +14,7 @@ use super::groups::{self, Group};
 use super::lists::innermost_loop;
 use super::parameters::{stop, switch};
 use super::response::{self, Unfinished};
-use super::scripts::code_node;
+use super::scripts::{self, code_node};
 use super::values::Checked;
 use crate::n8n::model::{FIELD, Graph, STOP_MESSAGE, is_claim_node};
 
@@ -230,7 +230,10 @@ impl Claim {
             (beside.route.clone(), routes.len() - dead_ends.len())
         };
         row.add(by_state(&beside.route, &routes));
-        row.add_below(code_node(&beside.stop, "stop", &[("claim", &beside.claim)]), &fork);
+        row.add_below(
+            code_node(&beside.stop, scripts::STOP, &[("claim", &beside.claim)]),
+            &fork,
+        );
         row.canvas.connect(&beside.stop, 0, &beside.claim, 0);
         row.canvas
             .connect(&fork, failed, beside.list.as_ref().unwrap_or(&beside.stop), 0);
@@ -313,10 +316,14 @@ impl Claim {
         let write = self.write.as_str();
         // Without an item, the loop would end early.
         row.canvas.edit(write, |node| node["alwaysOutputData"] = json!(true));
-        let collect = row.add(code_node(&format!("Collect {write}"), "collect", &[]));
+        let collect = row.add(code_node(&format!("Collect {write}"), scripts::COLLECT, &[]));
         let sort = row.add(by_state(&format!("Sort {write}"), &["done", "failed"]));
         // As the lower branch, it runs after the finished rows have gone on.
-        let stop = code_node(&format!("Stop list {write}"), "stop", &[("claim", &beside.claim)]);
+        let stop = code_node(
+            &format!("Stop list {write}"),
+            scripts::STOP,
+            &[("claim", &beside.claim)],
+        );
         let stop = row.add_below(stop, &sort);
         row.canvas.chain(&[&beside.record, each, &collect, &sort]);
         row.canvas.connect(&sort, 1, &stop, 0);

@@ -8,7 +8,7 @@ use super::canvas::{Canvas, Point, STEP, elements, field, name, node, short_kind
 use super::expressions::{literal, reference};
 use super::groups::{self, Group};
 use super::parameters::{call, equals, stop, switch};
-use super::scripts::code_node;
+use super::scripts::{self, code_node};
 use super::tables::{ClaimTable, FIND_TABLE};
 use crate::n8n::model::{AGE_LIMIT_MINUTES, FIELD, Graph, is_claims_entry, list, uses_claims};
 
@@ -65,7 +65,11 @@ pub(super) fn add(canvas: &mut Canvas, table: &ClaimTable, interval: SweepInterv
     // A group may have only one way in.
     let first = [node(&calls, "noOp", 1.0, &json!({}))].into_iter().chain(nodes.open);
     let fork = switch("Stuck, job or sweep?", "$json.next", &["stuck", "job", "sweep"]);
-    let first = add_row(canvas, first.chain([code_node(&plan, "plan", &names), fork]), at(1, 1));
+    let first = add_row(
+        canvas,
+        first.chain([code_node(&plan, scripts::PLAN, &names), fork]),
+        at(1, 1),
+    );
     let (fork, column) = (&first[first.len() - 1], 1 + columns(&first));
     canvas.connect(&trigger, output, &calls, 0);
     canvas.connect(&sweeper[0], 0, &calls, 0);
@@ -78,7 +82,10 @@ pub(super) fn add(canvas: &mut Canvas, table: &ClaimTable, interval: SweepInterv
          In the table {}, set its state to done if it did, and to retry if not. Then send the event again, or wait for the schedule.",
         nodes.name
     );
-    let update = nodes.find.into_iter().chain([code_node(&decide, "decide", &names)]);
+    let update = nodes
+        .find
+        .into_iter()
+        .chain([code_node(&decide, scripts::DECIDE, &names)]);
     let sweep = nodes.sweep.into_iter().chain([stop("Ask for review", &message)]);
     let rows = [
         add_row(canvas, [start], at(column, 1)),
@@ -90,7 +97,7 @@ pub(super) fn add(canvas: &mut Canvas, table: &ClaimTable, interval: SweepInterv
     }
     let last = [
         node("Join calls and rows", "merge", 3.0, &json!({})),
-        code_node("Reply to caller", "reply", &names),
+        code_node("Reply to caller", scripts::REPLY, &names),
     ];
     let last = add_row(canvas, last, at(column + columns(&rows[1]), 0));
     // n8n pairs the reply's items with the caller's by way of the first input.
