@@ -66,7 +66,18 @@ def list_or_exit(binary, source, released):
     listings = list_all(binary, source, released)
     if problems := [f"{name}: {problem}" for name, listing in listings.items() for problem in listing.problems]:
         sys.exit("\n".join(problems))
-    return {name: "".join(f"{line}\n" for line in without_implied(listing.lines)) for name, listing in listings.items()}
+    return {name: without_implied(listing.lines) for name, listing in listings.items()}
+
+
+def record(binary, source, released, version):
+    """Writes the lines that no other release has."""
+    folder = HERE / "released" / version
+    if any((folder / f"{name}.txt").exists() for name in SECTIONS):
+        sys.exit(f"{version} is already recorded")
+    for name, lines in list_or_exit(binary, source, released).items():
+        if added := [f"{line}\n" for line in lines if line not in released[name]]:
+            folder.mkdir(exist_ok=True)
+            (folder / f"{name}.txt").write_text("".join(added))
 
 
 def main(binary, command="check", *arguments):
@@ -76,15 +87,10 @@ def main(binary, command="check", *arguments):
     if command == "check":
         check(binary, source, released)
     elif command == "list":
-        print(*list_or_exit(binary, source, released).values(), sep="", end="")
+        for lines in list_or_exit(binary, source, released).values():
+            print(*lines, sep="\n")
     elif version:
-        folder = HERE / "released" / version
-        if any((folder / f"{name}.txt").exists() for name in SECTIONS):
-            sys.exit(f"{version} is already recorded")
-        texts = list_or_exit(binary, source, released)
-        folder.mkdir(exist_ok=True)
-        for name, text in texts.items():
-            (folder / f"{name}.txt").write_text(text)
+        record(binary, source, released, version)
     else:
         sys.exit("usage: tests/project/compat/run [check [SOURCE] | list [SOURCE] | record VERSION [SOURCE]]")
 

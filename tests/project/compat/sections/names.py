@@ -20,7 +20,8 @@ from .mocks import routes_in_source
 COMPAT = Path(__file__).resolve().parent.parent
 SAMPLES = json.loads((COMPAT / "samples/requests.json").read_text())
 # Today's mocks count some requests under this release's names too. They must not do so for any other request.
-ALIASED_RELEASE = COMPAT / "released/d63206b/names.txt"
+# Its lines are those that it added, and those of the release before it.
+ALIASED_RELEASE = [COMPAT / "released/6571c91/names.txt", COMPAT / "released/d63206b/names.txt"]
 # The mocks that no provider file describes. The others in the route tables are reached by path.
 HOSTS = {"google": ["www.googleapis.com"], "openai": ["api.openai.com"]}
 HEADERS = STRIPE | {"PayPal-Request-Id": "r1"}
@@ -137,7 +138,7 @@ def failures(server, scope, released, other_names):
 
 def names_that_must_not_count():
     """Returns, for each line of the aliased release, the names of its other requests to the same provider."""
-    lines = [Counted.parse(line) for line in ALIASED_RELEASE.read_text().splitlines()]
+    lines = [Counted.parse(line) for file in ALIASED_RELEASE for line in file.read_text().splitlines()]
     by_provider = defaultdict(set)
     for line in lines:
         # Stripe has the most names by far, and no aliases.
