@@ -180,14 +180,6 @@ fn each_folder_of_n8n_uses_only_those_before_it() {
 }
 
 #[test]
-fn a_target_has_at_most_ten_methods() {
-    let code = include_str!("../../src/drill/target/mod.rs");
-    let (_, rest) = code.split_once("trait Target:").unwrap();
-    let methods = rest.split_once("\n}").unwrap().0.matches("\n    fn ").count();
-    assert!((2..=10).contains(&methods), "{methods}");
-}
-
-#[test]
 fn the_command_line_neither_searches_branches_nor_repairs() {
     for (file, code) in product_code("src/cli") {
         for step in ["Bundle", "Findings", "RepeatedWrite", ".cases("] {

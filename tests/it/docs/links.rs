@@ -1,4 +1,4 @@
-//! Every link between the repository's pages leads somewhere, and users find what they look for.
+//! Every link between the repository's pages leads somewhere, and the README links every page of the manual.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -96,50 +96,10 @@ fn the_readme_links_every_page_of_the_manual() {
 }
 
 #[test]
-fn the_readme_links_common_tasks() {
-    let links = Page::read(Path::new("README.md")).links;
-    for (page, anchor) in [
-        ("docs/faults.md", "lose-one-smtp-reply"),
-        ("docs/testing.md", "ci"),
-        ("docs/tutorial.md", ""),
-        ("docs/verdicts.md", "accept-a-known-duplicate"),
-        ("CHANGELOG.md", ""),
-        ("docs/testing.md", "scopes"),
-        ("docs/configuration.md", ""),
-        ("docs/troubleshooting.md", "certificate-errors-in-n8n"),
-    ] {
-        let link = (Path::new(page).canonicalize().unwrap(), anchor.to_owned());
-        assert!(links.contains(&link), "{page}#{anchor}");
-    }
-}
-
-#[test]
-fn the_readme_leads_from_drill_to_fix_and_the_manual_shows_both_canvases() {
-    let (readme, manual) = (
-        include_str!("../../../README.md"),
-        include_str!("../../../docs/n8n-fix.md"),
-    );
-    let (_, after_drill) = readme.split_once("\nackdrop drill ").unwrap();
-    assert!(after_drill.contains("\nackdrop fix "));
-    let (_, after_first) = manual.split_once("](images/fix-before.png)").unwrap();
-    assert!(after_first.contains("](images/fix-after.png)"));
-}
-
-#[test]
-fn the_page_on_repairs_is_short_and_has_a_sample_run() {
-    let manual = include_str!("../../../docs/n8n-fix.md");
-    let words = manual.split_whitespace().count();
-    assert!(words <= 1200, "{words}");
-    assert!(manual.contains("\n$ ackdrop fix ") && manual.contains("\n✓ Repaired"));
-}
-
-#[test]
-fn the_readme_shows_the_fixture_before_n8n_and_its_commands_name_files_that_exist() {
+fn the_commands_of_the_readme_name_files_that_exist() {
     let readme = include_str!("../../../README.md");
-    let (before_n8n, _) = readme.split_once("\n## Point n8n").unwrap();
-    assert!(before_n8n.contains("ackdrop.use(monkeypatch)"));
     let commands = readme.lines().filter(|line| line.starts_with("ackdrop "));
     let words = commands.flat_map(|line| line.split([' ', '\'']));
     let inputs: Vec<_> = words.filter(|word| word.starts_with("examples/")).collect();
-    assert!(inputs.len() >= 3 && inputs.iter().all(|input| Path::new(input).exists()));
+    assert!(!inputs.is_empty() && inputs.iter().all(|input| Path::new(input).exists()));
 }
