@@ -27,18 +27,8 @@ FEW = {
     "checkout": "2:no-answer",
     "webhook": "",
 }
-
-
-def isolation():
-    """Returns the command that gives another one a network of its own, where the default ports are free."""
-    for unshare in (["unshare", "--net"], ["unshare", "--map-root-user", "--net"]):
-        command = [*unshare, "sh", "-c", 'ip link set lo up && exec "$@"', "-"]
-        if shutil.which("unshare") and subprocess.run([*command, "true"], capture_output=True).returncode == 0:
-            return command
-    return []
-
-
-ISOLATED = isolation()
+OWN_NETWORK = ROOT / "tests/harness/own-network"
+ISOLATED = [OWN_NETWORK] if subprocess.run([OWN_NETWORK, "true"]).returncode == 0 else []
 
 
 def run(command, folder, *paths):
