@@ -11,7 +11,7 @@ use serde_json::json;
 use wiremock::ResponseTemplate;
 
 use crate::relay::support::{spec, upstream};
-use crate::support::{App, Call, gzip, with};
+use crate::support::{App, Call, gzip, with, with_defaults};
 
 /// [`event`] as Node's `zlib` compresses it, with Zstandard in two frames.
 const BROTLI: &str = "G6ETgIzUYs0Z7oxQ6SmCt5csOn2wAQfMgZZNKufDwypHptXkiiYpeNACQDQ=";
@@ -68,24 +68,21 @@ async fn rules_read_each_coding_and_a_relay_forwards_it_as_it_was_sent() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_provider_reads_a_compressed_body() {
-    with(
-        |b| b,
-        async |app: &App| {
-            #[rustfmt::skip]
-            let requests = [
-                ("/v1/charges", "amount=100&currency=usd&source=tok_visa", "charge"),
-                ("/orders", r#"{"reference":"r"}"#, "order"),
-                ("/google/v4/spreadsheets/s/values/Sheet1:append?valueInputOption=RAW", r#"{"values":[["a"]]}"#, "row"),
-                ("/openai/v1/responses", r#"{"model":"m","input":"a"}"#, "completion"),
-                ("/resend/emails", r#"{"from":"a@x","to":"b@x","subject":"s","text":"t"}"#, "email"),
-                ("/api/v1/send", r#"{"From":{"Email":"a@x"},"To":[{"Email":"b@x"}]}"#, "message"),
-            ];
-            for (path, body, effect) in requests {
-                let answer = app.call(compressed(path, "gzip", &gzip(body.as_bytes()))).await;
-                assert_eq!(app.effects(effect), 1, "{path}: {}", answer.text());
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        #[rustfmt::skip]
+        let requests = [
+            ("/v1/charges", "amount=100&currency=usd&source=tok_visa", "charge"),
+            ("/orders", r#"{"reference":"r"}"#, "order"),
+            ("/google/v4/spreadsheets/s/values/Sheet1:append?valueInputOption=RAW", r#"{"values":[["a"]]}"#, "row"),
+            ("/openai/v1/responses", r#"{"model":"m","input":"a"}"#, "completion"),
+            ("/resend/emails", r#"{"from":"a@x","to":"b@x","subject":"s","text":"t"}"#, "email"),
+            ("/api/v1/send", r#"{"From":{"Email":"a@x"},"To":[{"Email":"b@x"}]}"#, "message"),
+        ];
+        for (path, body, effect) in requests {
+            let answer = app.call(compressed(path, "gzip", &gzip(body.as_bytes()))).await;
+            assert_eq!(app.effects(effect), 1, "{path}: {}", answer.text());
+        }
+    })
     .await;
 }
 
@@ -129,27 +126,24 @@ async fn what_is_too_large_after_decompression_or_broken_is_refused_with_the_rea
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_signature_may_be_of_the_bytes_before_or_after_compression() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let settings = json!({"secret": "whsec_a", "scheme": "stripe"});
-            app.admin(Call::new("PUT", "/_hooks/a").json(&settings)).await;
-            let secret = SigningSecret::parse(SignatureScheme::Stripe, "whsec_a").unwrap();
-            let (sent, now) = (gzip(b"{}"), time::OffsetDateTime::now_utc().unix_timestamp());
-            for (signed, verdict) in [(&sent[..], "valid"), (b"{}", "valid"), (b"[]", "invalid")] {
-                let (name, value) = &secret.headers("", now, signed)[0];
-                app.call(compressed("/hooks/a", "gzip", &sent).header(name, value))
-                    .await;
-                let listed = app.admin(Call::get("/_hooks/a?limit=1")).await;
-                assert!(
-                    listed["deliveries"][0]["signature"]
-                        .as_str()
-                        .unwrap()
-                        .starts_with(verdict),
-                    "{listed}"
-                );
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        let settings = json!({"secret": "whsec_a", "scheme": "stripe"});
+        app.admin(Call::new("PUT", "/_hooks/a").json(&settings)).await;
+        let secret = SigningSecret::parse(SignatureScheme::Stripe, "whsec_a").unwrap();
+        let (sent, now) = (gzip(b"{}"), time::OffsetDateTime::now_utc().unix_timestamp());
+        for (signed, verdict) in [(&sent[..], "valid"), (b"{}", "valid"), (b"[]", "invalid")] {
+            let (name, value) = &secret.headers("", now, signed)[0];
+            app.call(compressed("/hooks/a", "gzip", &sent).header(name, value))
+                .await;
+            let listed = app.admin(Call::get("/_hooks/a?limit=1")).await;
+            assert!(
+                listed["deliveries"][0]["signature"]
+                    .as_str()
+                    .unwrap()
+                    .starts_with(verdict),
+                "{listed}"
+            );
+        }
+    })
     .await;
 }

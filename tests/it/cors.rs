@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::support::{App, Call, with};
+use crate::support::{App, Call, with, with_defaults};
 
 const ALLOW_ORIGIN: &str = "access-control-allow-origin";
 
@@ -14,54 +14,51 @@ fn preflight(path: &str, origin: &str) -> Call {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_preflight_from_loopback_is_granted_and_is_no_attempt() {
-    with(
-        |b| b,
-        async |app: &App| {
-            app.fault(json!({"mode": "refuse", "status": 429, "on": 1})).await;
-            for origin in [
-                "http://localhost:3000",
-                "https://127.0.0.1",
-                "http://[::1]:5173",
-                "http://app.localhost",
+    with_defaults(async |app: &App| {
+        app.fault(json!({"mode": "refuse", "status": 429, "on": 1})).await;
+        for origin in [
+            "http://localhost:3000",
+            "https://127.0.0.1",
+            "http://[::1]:5173",
+            "http://app.localhost",
+        ] {
+            for path in [
+                "/v1/customers",
+                "/~alice/hooks/a",
+                "/orders",
+                "/slack/api/chat.postMessage",
             ] {
-                for path in [
-                    "/v1/customers",
-                    "/~alice/hooks/a",
-                    "/orders",
-                    "/slack/api/chat.postMessage",
-                ] {
-                    let answer = app.call(preflight(path, origin)).await;
-                    assert_eq!((answer.status, answer.header(ALLOW_ORIGIN)), (204, Some(origin)));
-                    assert_eq!(answer.header("access-control-allow-methods"), Some("DELETE"));
-                    assert_eq!(
-                        answer.header("access-control-allow-headers"),
-                        Some("authorization,idempotency-key")
-                    );
-                }
-            }
-            assert_eq!(app.suite.stats().total.received, 0);
-            // The fault hits the call itself, and the page can read its error too.
-            for status in [429, 200] {
-                let answer = app.call(Call::charge().header("origin", "http://localhost:3000")).await;
+                let answer = app.call(preflight(path, origin)).await;
+                assert_eq!((answer.status, answer.header(ALLOW_ORIGIN)), (204, Some(origin)));
+                assert_eq!(answer.header("access-control-allow-methods"), Some("DELETE"));
                 assert_eq!(
-                    (answer.status, answer.header(ALLOW_ORIGIN)),
-                    (status, Some("http://localhost:3000"))
-                );
-                assert!(
-                    answer
-                        .header("access-control-expose-headers")
-                        .unwrap()
-                        .contains("request-id")
+                    answer.header("access-control-allow-headers"),
+                    Some("authorization,idempotency-key")
                 );
             }
-            assert_eq!(app.call(Call::new("OPTIONS", "/hooks/a")).await.status, 204);
+        }
+        assert_eq!(app.suite.stats().total.received, 0);
+        // The fault hits the call itself, and the page can read its error too.
+        for status in [429, 200] {
+            let answer = app.call(Call::charge().header("origin", "http://localhost:3000")).await;
             assert_eq!(
-                app.counts("webhook").await.read,
-                1,
-                "without an origin it is an ordinary request"
+                (answer.status, answer.header(ALLOW_ORIGIN)),
+                (status, Some("http://localhost:3000"))
             );
-        },
-    )
+            assert!(
+                answer
+                    .header("access-control-expose-headers")
+                    .unwrap()
+                    .contains("request-id")
+            );
+        }
+        assert_eq!(app.call(Call::new("OPTIONS", "/hooks/a")).await.status, 204);
+        assert_eq!(
+            app.counts("webhook").await.read,
+            1,
+            "without an origin it is an ordinary request"
+        );
+    })
     .await;
 }
 

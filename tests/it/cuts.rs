@@ -2,45 +2,42 @@
 
 use serde_json::json;
 
-use crate::support::{App, Call, End, with};
+use crate::support::{App, Call, End, with_defaults};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cut_lets_exactly_so_many_bytes_through() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let whole = {
-                let mut conn = app.connect().await;
-                conn.send(&Call::post("/hooks/t").header("connection", "close").bytes())
-                    .await;
-                conn.rest().await.0
-            };
-            let head = whole.windows(4).position(|w| w == b"\r\n\r\n").unwrap() + 4;
-            let all = whole.len();
-            let mut answered = 1;
-            for cut in [0, 1, 20, head - 1, head, head + 5, all - 1, all, all + 1, all + 5000] {
-                for (secure, mut conn) in app.connect_both().await.into_iter().enumerate() {
-                    let call = Call::post("/hooks/t")
-                        .header("connection", "close")
-                        .fault(&format!("drop-after-commit; how=truncate; bytes={cut}"));
-                    conn.send(&call.bytes()).await;
-                    let (bytes, end) = conn.rest().await;
-                    assert_eq!(bytes.len(), cut.min(all), "cut at {cut} of {all}");
-                    assert_eq!(
-                        end,
-                        if secure == 1 { End::Truncated } else { End::Orderly },
-                        "cut at {cut}"
-                    );
-                    answered += u64::from(cut >= all);
-                }
+    with_defaults(async |app: &App| {
+        let whole = {
+            let mut conn = app.connect().await;
+            conn.send(&Call::post("/hooks/t").header("connection", "close").bytes())
+                .await;
+            conn.rest().await.0
+        };
+        let head = whole.windows(4).position(|w| w == b"\r\n\r\n").unwrap() + 4;
+        let all = whole.len();
+        let mut answered = 1;
+        for cut in [0, 1, 20, head - 1, head, head + 5, all - 1, all, all + 1, all + 5000] {
+            for (secure, mut conn) in app.connect_both().await.into_iter().enumerate() {
+                let call = Call::post("/hooks/t")
+                    .header("connection", "close")
+                    .fault(&format!("drop-after-commit; how=truncate; bytes={cut}"));
+                conn.send(&call.bytes()).await;
+                let (bytes, end) = conn.rest().await;
+                assert_eq!(bytes.len(), cut.min(all), "cut at {cut} of {all}");
+                assert_eq!(
+                    end,
+                    if secure == 1 { End::Truncated } else { End::Orderly },
+                    "cut at {cut}"
+                );
+                answered += u64::from(cut >= all);
             }
-            let counts = app.counts("webhook").await;
-            assert_eq!(
-                (counts.accepted, counts.answered, counts.withheld),
-                (21, answered, 21 - answered)
-            );
-        },
-    )
+        }
+        let counts = app.counts("webhook").await;
+        assert_eq!(
+            (counts.accepted, counts.answered, counts.withheld),
+            (21, answered, 21 - answered)
+        );
+    })
     .await;
 }
 
@@ -78,28 +75,25 @@ async fn cut_at(app: &App, call: &Call, (provider, outcome): (&str, &str), cuts:
 
 #[tokio::test(flavor = "multi_thread")]
 async fn answers_without_a_body_and_large_ones_are_cut_as_exactly() {
-    with(
-        |b| b,
-        async |app: &App| {
-            app.admin(Call::new("PUT", "/_hooks/quiet").json(&json!({"status": 204})))
-                .await;
-            let large = json!({"reference": "large", "text": "x".repeat(5 << 20)});
-            assert_eq!(app.call(Call::post("/orders").json(&large)).await.status, 201);
-            for (call, of) in [
-                (Call::post("/hooks/quiet"), ("webhook", "accepted")),
-                (Call::new("HEAD", "/orders/large"), ("orders", "read")),
-                (Call::new("OPTIONS", "/hooks/quiet"), ("webhook", "read")),
-            ] {
-                let bytes = whole(app, &call).await;
-                let all = bytes.len();
-                assert!(all < 1000 && bytes.ends_with(b"\r\n\r\n"), "a head alone");
-                cut_at(app, &call, of, &[0, 1, all - 1, all, all + 1], all).await;
-            }
-            let call = Call::get("/orders/large");
-            let all = whole(app, &call).await.len();
-            assert!(all > 5 << 20);
-            cut_at(app, &call, ("orders", "read"), &[100, 3 << 20, all - 1, all], all).await;
-        },
-    )
+    with_defaults(async |app: &App| {
+        app.admin(Call::new("PUT", "/_hooks/quiet").json(&json!({"status": 204})))
+            .await;
+        let large = json!({"reference": "large", "text": "x".repeat(5 << 20)});
+        assert_eq!(app.call(Call::post("/orders").json(&large)).await.status, 201);
+        for (call, of) in [
+            (Call::post("/hooks/quiet"), ("webhook", "accepted")),
+            (Call::new("HEAD", "/orders/large"), ("orders", "read")),
+            (Call::new("OPTIONS", "/hooks/quiet"), ("webhook", "read")),
+        ] {
+            let bytes = whole(app, &call).await;
+            let all = bytes.len();
+            assert!(all < 1000 && bytes.ends_with(b"\r\n\r\n"), "a head alone");
+            cut_at(app, &call, of, &[0, 1, all - 1, all, all + 1], all).await;
+        }
+        let call = Call::get("/orders/large");
+        let all = whole(app, &call).await.len();
+        assert!(all > 5 << 20);
+        cut_at(app, &call, ("orders", "read"), &[100, 3 << 20, all - 1, all], all).await;
+    })
     .await;
 }

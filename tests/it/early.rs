@@ -6,7 +6,7 @@ use serde_json::json;
 use wiremock::ResponseTemplate;
 
 use crate::relay::support::{spec, upstream};
-use crate::support::{Answer, App, Call, Conn, with};
+use crate::support::{Answer, App, Call, Conn, with, with_defaults};
 
 /// Returns calls that are answered from their heads alone, with the status of each.
 fn refused(suite: bool) -> Vec<(Call, u16)> {
@@ -65,20 +65,17 @@ async fn a_refusal_leaves_the_connection_good_or_says_that_it_ends() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_large_body_that_nobody_wants_is_neither_awaited_nor_asked_for() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for call in [
-                Call::post("/nowhere").body(vec![b'x'; 4 << 20]),
-                Call::post("/nowhere").header("expect", "100-continue").body("x"),
-            ] {
-                let mut conn = app.connect().await;
-                conn.send(&call.head()).await;
-                let answer = conn.answer().await;
-                assert_eq!((answer.status, says_that_it_ends(&answer)), (404, true));
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        for call in [
+            Call::post("/nowhere").body(vec![b'x'; 4 << 20]),
+            Call::post("/nowhere").header("expect", "100-continue").body("x"),
+        ] {
+            let mut conn = app.connect().await;
+            conn.send(&call.head()).await;
+            let answer = conn.answer().await;
+            assert_eq!((answer.status, says_that_it_ends(&answer)), (404, true));
+        }
+    })
     .await;
 }
 

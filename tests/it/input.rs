@@ -5,7 +5,7 @@ use std::time::Duration;
 use ackdrop::suite::{Builder, ConnectionLimits};
 use serde_json::json;
 
-use crate::support::{Answer, App, Call, End, mail_text, with, within};
+use crate::support::{Answer, App, Call, End, mail_text, with, with_defaults, within};
 
 fn limited(change: impl FnOnce(&mut ConnectionLimits)) -> impl FnOnce(Builder) -> Builder {
     let mut limits = ConnectionLimits::default();
@@ -33,27 +33,24 @@ async fn untouched(app: &App) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn malformed_http_is_400_and_counts_nothing() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for bytes in [
-                &b"nonsense\r\n\r\n"[..],
-                b"POST /orders HTTP/9.9\r\n\r\n",
-                b"POST /orders HTTP/1.1\r\nbad header\r\n\r\n",
-                b"POST /orders HTTP/1.1\r\nhost: x\r\ncontent-length: many\r\n\r\n",
-                b"POST /orders HTTP/1.1\r\nhost: x\r\ncontent-length: 1\r\ncontent-length: 2\r\n\r\nab",
-                b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03",
-            ] {
-                let (answer, _) = exchange(app, bytes).await;
-                assert!(
-                    answer.starts_with("HTTP/1.1 400"),
-                    "{:?}: {answer}",
-                    String::from_utf8_lossy(bytes)
-                );
-            }
-            untouched(app).await;
-        },
-    )
+    with_defaults(async |app: &App| {
+        for bytes in [
+            &b"nonsense\r\n\r\n"[..],
+            b"POST /orders HTTP/9.9\r\n\r\n",
+            b"POST /orders HTTP/1.1\r\nbad header\r\n\r\n",
+            b"POST /orders HTTP/1.1\r\nhost: x\r\ncontent-length: many\r\n\r\n",
+            b"POST /orders HTTP/1.1\r\nhost: x\r\ncontent-length: 1\r\ncontent-length: 2\r\n\r\nab",
+            b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03",
+        ] {
+            let (answer, _) = exchange(app, bytes).await;
+            assert!(
+                answer.starts_with("HTTP/1.1 400"),
+                "{:?}: {answer}",
+                String::from_utf8_lossy(bytes)
+            );
+        }
+        untouched(app).await;
+    })
     .await;
 }
 
@@ -139,16 +136,13 @@ async fn a_body_past_its_limit_is_413_whether_announced_or_not() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_admin_api_has_a_limit_of_its_own() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let mut conn = app.connect().await;
-            conn.send(b"POST /_faults HTTP/1.1\r\nhost: localhost\r\ncontent-length: 99999999\r\n\r\n[")
-                .await;
-            let answer: Answer = conn.answer().await;
-            assert_eq!(answer.status, 413, "{answer:?}");
-        },
-    )
+    with_defaults(async |app: &App| {
+        let mut conn = app.connect().await;
+        conn.send(b"POST /_faults HTTP/1.1\r\nhost: localhost\r\ncontent-length: 99999999\r\n\r\n[")
+            .await;
+        let answer: Answer = conn.answer().await;
+        assert_eq!(answer.status, 413, "{answer:?}");
+    })
     .await;
 }
 
@@ -324,40 +318,37 @@ async fn the_idle_time_never_ends_a_hang_a_hold_or_a_delay() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wrong_body_gets_the_providers_own_error_and_no_half_effect() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for body in [
-                &b""[..],
-                b"{",
-                b"[]",
-                b"null",
-                b"{\"reference\": 7}",
-                b"\xff\xfe",
-                b"{\"reference\": \"\"}",
-                b"{}",
-            ] {
-                let answer = app
-                    .call(
-                        Call::post("/orders")
-                            .body(body)
-                            .header("content-type", "application/json"),
-                    )
-                    .await;
-                assert_eq!(
-                    (answer.status, answer.header("content-type")),
-                    (400, Some("application/problem+json")),
-                    "{body:?}"
-                );
-            }
-            let deep = "[".repeat(100_000);
-            assert_eq!(app.call(Call::post("/orders").body(deep)).await.status, 400);
-            let key = Call::order("a").header("idempotency-key", "\"open");
-            assert_eq!(app.call(key).await.status, 400);
-            assert_eq!(app.effects("order"), 0);
-            let counts = app.counts("orders").await;
-            assert_eq!((counts.received, counts.refused), (10, 10));
-        },
-    )
+    with_defaults(async |app: &App| {
+        for body in [
+            &b""[..],
+            b"{",
+            b"[]",
+            b"null",
+            b"{\"reference\": 7}",
+            b"\xff\xfe",
+            b"{\"reference\": \"\"}",
+            b"{}",
+        ] {
+            let answer = app
+                .call(
+                    Call::post("/orders")
+                        .body(body)
+                        .header("content-type", "application/json"),
+                )
+                .await;
+            assert_eq!(
+                (answer.status, answer.header("content-type")),
+                (400, Some("application/problem+json")),
+                "{body:?}"
+            );
+        }
+        let deep = "[".repeat(100_000);
+        assert_eq!(app.call(Call::post("/orders").body(deep)).await.status, 400);
+        let key = Call::order("a").header("idempotency-key", "\"open");
+        assert_eq!(app.call(key).await.status, 400);
+        assert_eq!(app.effects("order"), 0);
+        let counts = app.counts("orders").await;
+        assert_eq!((counts.received, counts.refused), (10, 10));
+    })
     .await;
 }

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::support::{App, Call, Conn, mail_text, with};
+use crate::support::{App, Call, Conn, mail_text, with, with_defaults};
 
 /// Charges an amount under a key, and returns the status and the body.
 async fn charge(conn: &mut Conn, key: &str, form: &str) -> (u16, String) {
@@ -270,38 +270,35 @@ async fn long_texts_of_charges_count_against_the_limit() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_provider_keeps_of_a_request_counts_as_used() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let text = "x".repeat(20_000);
-            let metadata: String = (0..40).map(|n| format!("metadata[{n}]={}&", &text[..500])).collect();
-            let customer = app.call(Call::stripe("/v1/customers", &metadata)).await.json();
-            let customer = format!("/v1/customers/{}", customer["id"].as_str().unwrap());
-            let post = |path| Call::post(path).header("authorization", "Bearer a");
-            let append = "/google/v4/spreadsheets/a/values/Sheet1:append?valueInputOption=RAW";
-            let used = async || {
-                app.admin(Call::get("/_stats")).await["memory"]["used"]
-                    .as_u64()
-                    .unwrap()
-            };
-            for (what, call) in [
-                ("the event of a small change", Call::stripe(&customer, "metadata[n]=1")),
-                (
-                    "an order",
-                    Call::post("/orders").json(&json!({"reference": "a", "note": text})),
-                ),
-                ("a row", post(append).json(&json!({"values": [[text]]}))),
-                ("a file", post("/google/drive/v3/files").json(&json!({"name": text}))),
-                (
-                    "a response",
-                    post("/openai/v1/responses").json(&json!({"model": "a", "input": "a", "instructions": text})),
-                ),
-            ] {
-                let before = used().await;
-                let answer = app.call(call).await;
-                assert!(used().await >= before + 20_000, "{what}: {:.300}", answer.text());
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        let text = "x".repeat(20_000);
+        let metadata: String = (0..40).map(|n| format!("metadata[{n}]={}&", &text[..500])).collect();
+        let customer = app.call(Call::stripe("/v1/customers", &metadata)).await.json();
+        let customer = format!("/v1/customers/{}", customer["id"].as_str().unwrap());
+        let post = |path| Call::post(path).header("authorization", "Bearer a");
+        let append = "/google/v4/spreadsheets/a/values/Sheet1:append?valueInputOption=RAW";
+        let used = async || {
+            app.admin(Call::get("/_stats")).await["memory"]["used"]
+                .as_u64()
+                .unwrap()
+        };
+        for (what, call) in [
+            ("the event of a small change", Call::stripe(&customer, "metadata[n]=1")),
+            (
+                "an order",
+                Call::post("/orders").json(&json!({"reference": "a", "note": text})),
+            ),
+            ("a row", post(append).json(&json!({"values": [[text]]}))),
+            ("a file", post("/google/drive/v3/files").json(&json!({"name": text}))),
+            (
+                "a response",
+                post("/openai/v1/responses").json(&json!({"model": "a", "input": "a", "instructions": text})),
+            ),
+        ] {
+            let before = used().await;
+            let answer = app.call(call).await;
+            assert!(used().await >= before + 20_000, "{what}: {:.300}", answer.text());
+        }
+    })
     .await;
 }

@@ -4,7 +4,7 @@ use ackdrop::suite::StartError;
 use ackdrop::{Suite, store::Scope};
 use serde_json::{Value, json};
 
-use crate::support::{Answer, App, Call, with};
+use crate::support::{Answer, App, Call, with, with_defaults};
 
 fn put(path: &str, fields: &Value) -> Call {
     Call::new("PUT", &format!("/_objects/{path}"))
@@ -51,353 +51,338 @@ fn assert_nothing_counted(app: &App) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_put_is_there_for_every_call_and_counts_as_nothing() {
-    with(
-        |b| b,
-        async |app: &App| {
-            made(
-                app,
-                "stripe/customers/cus_123",
-                json!({"email": "a@example.com", "metadata": {"plan": 7}}),
-            )
-            .await;
-            made(app, "stripe/payment_methods/pm_123", json!({"customer": "cus_123"})).await;
-            made(
-                app,
-                "stripe/charges/ch_123",
-                json!({"amount": 2000, "currency": "usd", "customer": "cus_123"}),
-            )
-            .await;
-            made(app, "stripe/refunds/re_123", json!({"charge": "ch_123", "amount": 500})).await;
-            made(app, "stripe/tokens/tok_123", json!({})).await;
-            let intent = json!({"amount": 3000, "currency": "usd", "status": "requires_capture", "customer": "cus_123",
-                                "payment_method": "pm_123", "latest_charge": "ch_456"});
-            made(app, "stripe/payment_intents/pi_123", intent).await;
-            let order = made(app, "orders/orders/order-17", json!({"total": 5})).await;
-            assert_nothing_counted(app);
+    with_defaults(async |app: &App| {
+        made(
+            app,
+            "stripe/customers/cus_123",
+            json!({"email": "a@example.com", "metadata": {"plan": 7}}),
+        )
+        .await;
+        made(app, "stripe/payment_methods/pm_123", json!({"customer": "cus_123"})).await;
+        made(
+            app,
+            "stripe/charges/ch_123",
+            json!({"amount": 2000, "currency": "usd", "customer": "cus_123"}),
+        )
+        .await;
+        made(app, "stripe/refunds/re_123", json!({"charge": "ch_123", "amount": 500})).await;
+        made(app, "stripe/tokens/tok_123", json!({})).await;
+        let intent = json!({"amount": 3000, "currency": "usd", "status": "requires_capture", "customer": "cus_123",
+                            "payment_method": "pm_123", "latest_charge": "ch_456"});
+        made(app, "stripe/payment_intents/pi_123", intent).await;
+        let order = made(app, "orders/orders/order-17", json!({"total": 5})).await;
+        assert_nothing_counted(app);
 
-            let customer = shown(app, "/v1/customers/cus_123").await;
-            assert_eq!(
-                (&customer["email"], &customer["metadata"]),
-                (&json!("a@example.com"), &json!({"plan": "7"}))
-            );
-            let charge = shown(app, "/v1/charges/ch_123?expand[]=customer").await;
-            assert_eq!(
-                (&charge["amount_refunded"], &charge["customer"]["id"]),
-                (&json!(500), &json!("cus_123"))
-            );
-            let listed = shown(app, "/v1/payment_methods?customer=cus_123").await;
-            assert_eq!(listed["data"][0]["id"], "pm_123");
-            assert_eq!(shown(app, "/v1/refunds?charge=ch_123").await["data"][0]["id"], "re_123");
-            let captured = app
-                .call(Call::stripe("/v1/payment_intents/pi_123/capture", ""))
-                .await
-                .json();
-            assert_eq!(
-                (&captured["status"], &captured["latest_charge"]),
-                (&json!("succeeded"), &json!("ch_456"))
-            );
-            let paid = app
-                .call(Call::stripe("/v1/charges", "amount=1099&currency=usd&source=tok_123"))
-                .await;
-            assert_eq!(paid.status, 200, "{}", paid.text());
-            let again = app.call(Call::order("order-17")).await;
-            assert_eq!(
-                (again.status, &again.json()["order"]),
-                (409, &order),
-                "the reference is taken"
-            );
-            assert_eq!(shown(app, "/orders/order-17").await, order);
-            let effects = [
-                "customer",
-                "charge",
-                "charge_capture",
-                "refund",
-                "token",
-                "payment_intent",
-                "order",
-            ];
-            assert_eq!(effects.map(|kind| app.effects(kind)), [0, 1, 1, 0, 0, 0, 0]);
-        },
-    )
+        let customer = shown(app, "/v1/customers/cus_123").await;
+        assert_eq!(
+            (&customer["email"], &customer["metadata"]),
+            (&json!("a@example.com"), &json!({"plan": "7"}))
+        );
+        let charge = shown(app, "/v1/charges/ch_123?expand[]=customer").await;
+        assert_eq!(
+            (&charge["amount_refunded"], &charge["customer"]["id"]),
+            (&json!(500), &json!("cus_123"))
+        );
+        let listed = shown(app, "/v1/payment_methods?customer=cus_123").await;
+        assert_eq!(listed["data"][0]["id"], "pm_123");
+        assert_eq!(shown(app, "/v1/refunds?charge=ch_123").await["data"][0]["id"], "re_123");
+        let captured = app
+            .call(Call::stripe("/v1/payment_intents/pi_123/capture", ""))
+            .await
+            .json();
+        assert_eq!(
+            (&captured["status"], &captured["latest_charge"]),
+            (&json!("succeeded"), &json!("ch_456"))
+        );
+        let paid = app
+            .call(Call::stripe("/v1/charges", "amount=1099&currency=usd&source=tok_123"))
+            .await;
+        assert_eq!(paid.status, 200, "{}", paid.text());
+        let again = app.call(Call::order("order-17")).await;
+        assert_eq!(
+            (again.status, &again.json()["order"]),
+            (409, &order),
+            "the reference is taken"
+        );
+        assert_eq!(shown(app, "/orders/order-17").await, order);
+        let effects = [
+            "customer",
+            "charge",
+            "charge_capture",
+            "refund",
+            "token",
+            "payment_intent",
+            "order",
+        ];
+        assert_eq!(effects.map(|kind| app.effects(kind)), [0, 1, 1, 0, 0, 0, 0]);
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_intent_is_put_in_the_status_that_is_wanted() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for (n, (status, charged)) in [
-                ("requires_payment_method", false),
-                ("requires_confirmation", false),
-                ("requires_action", false),
-                ("requires_capture", true),
-                ("canceled", false),
-                ("succeeded", true),
-            ]
-            .into_iter()
-            .enumerate()
-            {
-                let fields = json!({"amount": 1099, "currency": "eur", "status": status});
-                let intent = made(app, &format!("stripe/payment_intents/pi_{n}"), fields.clone()).await;
-                assert_eq!(
-                    (&intent["status"], intent["latest_charge"].is_string()),
-                    (&json!(status), charged)
-                );
-                let again = app.call(put(&format!("stripe/payment_intents/pi_{n}"), &fields)).await;
-                assert_eq!(
-                    (again.status, &again.json()["latest_charge"]),
-                    (200, &intent["latest_charge"])
-                );
-            }
-            let declined =
-                json!({"amount": 1099, "currency": "eur", "confirm": true, "payment_method": "pm_card_chargeDeclined"});
-            let declined = made(app, "stripe/payment_intents/pi_no", declined).await;
-            assert_eq!(declined["last_payment_error"]["code"], "card_declined");
-            let failed = json!({"amount": 1099, "currency": "eur", "source": "tok_chargeDeclined"});
-            assert_eq!(made(app, "stripe/charges/ch_no", failed).await["status"], "failed");
-            let charges = shown(app, "/v1/charges?limit=100").await;
+    with_defaults(async |app: &App| {
+        for (n, (status, charged)) in [
+            ("requires_payment_method", false),
+            ("requires_confirmation", false),
+            ("requires_action", false),
+            ("requires_capture", true),
+            ("canceled", false),
+            ("succeeded", true),
+        ]
+        .into_iter()
+        .enumerate()
+        {
+            let fields = json!({"amount": 1099, "currency": "eur", "status": status});
+            let intent = made(app, &format!("stripe/payment_intents/pi_{n}"), fields.clone()).await;
             assert_eq!(
-                charges["data"].as_array().unwrap().len(),
-                4,
-                "one a charged intent, and the failed ones"
+                (&intent["status"], intent["latest_charge"].is_string()),
+                (&json!(status), charged)
             );
-        },
-    )
+            let again = app.call(put(&format!("stripe/payment_intents/pi_{n}"), &fields)).await;
+            assert_eq!(
+                (again.status, &again.json()["latest_charge"]),
+                (200, &intent["latest_charge"])
+            );
+        }
+        let declined =
+            json!({"amount": 1099, "currency": "eur", "confirm": true, "payment_method": "pm_card_chargeDeclined"});
+        let declined = made(app, "stripe/payment_intents/pi_no", declined).await;
+        assert_eq!(declined["last_payment_error"]["code"], "card_declined");
+        let failed = json!({"amount": 1099, "currency": "eur", "source": "tok_chargeDeclined"});
+        assert_eq!(made(app, "stripe/charges/ch_no", failed).await["status"], "failed");
+        let charges = shown(app, "/v1/charges?limit=100").await;
+        assert_eq!(
+            charges["data"].as_array().unwrap().len(),
+            4,
+            "one a charged intent, and the failed ones"
+        );
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn putting_again_replaces_and_the_balance_is_the_sum_of_what_is_there() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let charge = |amount: i64| json!({"amount": amount, "currency": "usd"});
-            made(app, "stripe/charges/ch_1", charge(2000)).await;
-            let refund = json!({"charge": "ch_1", "amount": 300});
-            made(app, "stripe/refunds/re_1", refund.clone()).await;
-            assert_eq!(pending(app).await, 1700);
-            for _ in 0..2 {
-                assert_eq!(app.call(put("stripe/refunds/re_1", &refund)).await.status, 200);
-                assert_eq!(pending(app).await, 1700, "the same refund gives back once");
-            }
-            assert_eq!(shown(app, "/v1/charges/ch_1").await["amount_refunded"], 300);
-            assert_eq!(app.call(put("stripe/charges/ch_1", &charge(500))).await.status, 200);
-            assert_eq!(pending(app).await, 500);
-            assert_eq!(shown(app, "/v1/charges/ch_1").await["amount_refunded"], 0);
+    with_defaults(async |app: &App| {
+        let charge = |amount: i64| json!({"amount": amount, "currency": "usd"});
+        made(app, "stripe/charges/ch_1", charge(2000)).await;
+        let refund = json!({"charge": "ch_1", "amount": 300});
+        made(app, "stripe/refunds/re_1", refund.clone()).await;
+        assert_eq!(pending(app).await, 1700);
+        for _ in 0..2 {
+            assert_eq!(app.call(put("stripe/refunds/re_1", &refund)).await.status, 200);
+            assert_eq!(pending(app).await, 1700, "the same refund gives back once");
+        }
+        assert_eq!(shown(app, "/v1/charges/ch_1").await["amount_refunded"], 300);
+        assert_eq!(app.call(put("stripe/charges/ch_1", &charge(500))).await.status, 200);
+        assert_eq!(pending(app).await, 500);
+        assert_eq!(shown(app, "/v1/charges/ch_1").await["amount_refunded"], 0);
 
-            let intent = |status: &str| json!({"amount": 1000, "currency": "usd", "status": status});
-            made(app, "stripe/payment_intents/pi_1", intent("succeeded")).await;
-            assert_eq!(pending(app).await, 1500);
-            app.call(put("stripe/payment_intents/pi_1", &intent("succeeded"))).await;
-            assert_eq!(pending(app).await, 1500);
-            app.call(put("stripe/payment_intents/pi_1", &intent("requires_confirmation")))
-                .await;
-            assert_eq!(pending(app).await, 500, "its charge is gone with it");
-            assert_eq!(shown(app, "/v1/charges").await["data"].as_array().unwrap().len(), 1);
+        let intent = |status: &str| json!({"amount": 1000, "currency": "usd", "status": status});
+        made(app, "stripe/payment_intents/pi_1", intent("succeeded")).await;
+        assert_eq!(pending(app).await, 1500);
+        app.call(put("stripe/payment_intents/pi_1", &intent("succeeded"))).await;
+        assert_eq!(pending(app).await, 1500);
+        app.call(put("stripe/payment_intents/pi_1", &intent("requires_confirmation")))
+            .await;
+        assert_eq!(pending(app).await, 500, "its charge is gone with it");
+        assert_eq!(shown(app, "/v1/charges").await["data"].as_array().unwrap().len(), 1);
 
-            let order = made(app, "orders/orders/a", json!({"n": 1, "m": 2})).await;
-            let other = app.call(put("orders/orders/a", &json!({"n": 3}))).await;
-            assert_eq!(
-                (other.status, &other.json()["n"], other.json().get("m")),
-                (200, &json!(3), None)
-            );
-            assert_eq!(other.json()["id"], order["id"]);
-            assert_eq!(shown(app, "/orders").await["data"].as_array().unwrap().len(), 1);
-        },
-    )
+        let order = made(app, "orders/orders/a", json!({"n": 1, "m": 2})).await;
+        let other = app.call(put("orders/orders/a", &json!({"n": 3}))).await;
+        assert_eq!(
+            (other.status, &other.json()["n"], other.json().get("m")),
+            (200, &json!(3), None)
+        );
+        assert_eq!(other.json()["id"], order["id"]);
+        assert_eq!(shown(app, "/orders").await["data"].as_array().unwrap().len(), 1);
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_wrong_is_named_and_nothing_is_put() {
-    with(
-        |b| b,
-        async |app: &App| {
-            made(
-                app,
-                "stripe/payment_intents/pi_paid",
-                json!({"amount": 1000, "currency": "usd", "status": "succeeded", "latest_charge": "ch_paid"}),
-            )
-            .await;
-            let amount = json!({"amount": 1000, "currency": "usd"});
-            let with = |name: &str, value: Value| {
-                let mut fields = amount.clone();
-                fields[name] = value;
-                fields
-            };
-            for (path, fields, field, why) in [
-                ("smtp/mails/m1", json!({}), "provider", "stripe"),
-                (
-                    "stripe/quotes/qt_1",
-                    json!({}),
-                    "resource",
-                    "stripe has no resource `quotes` yet; it has: customers, payment_methods",
-                ),
-                ("stripe/customers/cus.1", json!({}), "id", "A-Z a-z 0-9 _ -"),
-                (
-                    &*format!("stripe/customers/{}", "c".repeat(256)),
-                    json!({}),
-                    "id",
-                    "1 to 255",
-                ),
-                (
-                    "stripe/payment_methods/pm_card_visa",
-                    json!({}),
-                    "id",
-                    "name of a test card",
-                ),
-                (
-                    "stripe/customers/cus_1",
-                    json!({"emial": "a@b.test"}),
-                    "emial",
-                    "description, email",
-                ),
-                (
-                    "stripe/customers/cus_1",
-                    json!({"email": "nobody"}),
-                    "email",
-                    "Invalid email address: nobody",
-                ),
-                (
-                    "stripe/customers/cus_1",
-                    json!({"name": ["A"]}),
-                    "name",
-                    "Invalid string",
-                ),
-                ("stripe/customers/cus_1", json!(["A"]), "", "a JSON object"),
-                (
-                    "stripe/charges/ch_1",
-                    json!({"currency": "usd"}),
-                    "amount",
-                    "Missing required param",
-                ),
-                (
-                    "stripe/charges/ch_1",
-                    with("amount", json!(true)),
-                    "amount",
-                    "Invalid integer: true",
-                ),
-                (
-                    "stripe/charges/ch_1",
-                    with("customer", json!("cus_none")),
-                    "customer",
-                    "No such customer: 'cus_none'",
-                ),
-                (
-                    "stripe/charges/ch_paid",
-                    amount.clone(),
-                    "id",
-                    "belongs to PaymentIntent pi_paid",
-                ),
-                (
-                    "stripe/refunds/re_1",
-                    json!({"charge": "ch_none"}),
-                    "charge",
-                    "No such charge: 'ch_none'",
-                ),
-                (
-                    "stripe/refunds/re_1",
-                    json!({"charge": "ch_paid", "amount": 1001}),
-                    "amount",
-                    "greater than unrefunded",
-                ),
-                (
-                    "stripe/payment_intents/pi_1",
-                    with("status", json!("done")),
-                    "status",
-                    "must be one of requires_payment_method",
-                ),
-                (
-                    "stripe/payment_intents/pi_1",
-                    with("latest_charge", json!("ch_paid")),
-                    "latest_charge",
-                    "not this PaymentIntent's",
-                ),
-                (
-                    "stripe/payment_intents/pi_1",
-                    with("latest_charge", json!("ch_1")),
-                    "latest_charge",
-                    "has no charge",
-                ),
-                (
-                    "stripe/payment_methods/pm_1",
-                    json!({"customer": "cus_none"}),
-                    "customer",
-                    "No such customer",
-                ),
-                ("orders/orders/a", json!({"id": "ord_1"}), "id", "given by the provider"),
-                ("orders/orders/a", json!({"reference": "b"}), "reference", "\"a\""),
-            ] {
-                let answer = app.call(put(path, &fields)).await;
-                let error = refusal(&answer);
-                assert_eq!(error["problems"][0]["field"], field, "{path} {fields}: {error}");
-                assert!(
-                    error["message"].as_str().unwrap().contains(why),
-                    "{path} {fields}: {error}"
-                );
-            }
-            let card = json!({"card": {"number": "4242424242424241", "exp_month": "May", "exp_year": 2040}});
-            let wrong = app.call(put("stripe/payment_methods/pm_1", &card)).await;
-            assert_eq!(refusal(&wrong)["problems"][0]["field"], "card[exp_month]");
-            let real = json!({"card": {"number": "4111111111111111", "exp_month": 1, "exp_year": 2040}});
-            let real = app.call(put("stripe/payment_methods/pm_1", &real)).await;
-            assert!(!real.text().contains("4111111111111111"), "{}", real.text());
-            for body in ["{", "nonsense"] {
-                let call = Call::new("PUT", "/_objects/stripe/customers/cus_1").body(body);
-                let call = call.header("content-length", &body.len().to_string());
-                assert!(
-                    refusal(&app.call(call).await)["message"]
-                        .as_str()
-                        .unwrap()
-                        .contains("no JSON")
-                );
-            }
-            assert_eq!(
-                app.call(put("stripe/customers/cus_1?scpoe=a", &json!({}))).await.status,
-                400
+    with_defaults(async |app: &App| {
+        made(
+            app,
+            "stripe/payment_intents/pi_paid",
+            json!({"amount": 1000, "currency": "usd", "status": "succeeded", "latest_charge": "ch_paid"}),
+        )
+        .await;
+        let amount = json!({"amount": 1000, "currency": "usd"});
+        let with = |name: &str, value: Value| {
+            let mut fields = amount.clone();
+            fields[name] = value;
+            fields
+        };
+        for (path, fields, field, why) in [
+            ("smtp/mails/m1", json!({}), "provider", "stripe"),
+            (
+                "stripe/quotes/qt_1",
+                json!({}),
+                "resource",
+                "stripe has no resource `quotes` yet; it has: customers, payment_methods",
+            ),
+            ("stripe/customers/cus.1", json!({}), "id", "A-Z a-z 0-9 _ -"),
+            (
+                &*format!("stripe/customers/{}", "c".repeat(256)),
+                json!({}),
+                "id",
+                "1 to 255",
+            ),
+            (
+                "stripe/payment_methods/pm_card_visa",
+                json!({}),
+                "id",
+                "name of a test card",
+            ),
+            (
+                "stripe/customers/cus_1",
+                json!({"emial": "a@b.test"}),
+                "emial",
+                "description, email",
+            ),
+            (
+                "stripe/customers/cus_1",
+                json!({"email": "nobody"}),
+                "email",
+                "Invalid email address: nobody",
+            ),
+            (
+                "stripe/customers/cus_1",
+                json!({"name": ["A"]}),
+                "name",
+                "Invalid string",
+            ),
+            ("stripe/customers/cus_1", json!(["A"]), "", "a JSON object"),
+            (
+                "stripe/charges/ch_1",
+                json!({"currency": "usd"}),
+                "amount",
+                "Missing required param",
+            ),
+            (
+                "stripe/charges/ch_1",
+                with("amount", json!(true)),
+                "amount",
+                "Invalid integer: true",
+            ),
+            (
+                "stripe/charges/ch_1",
+                with("customer", json!("cus_none")),
+                "customer",
+                "No such customer: 'cus_none'",
+            ),
+            (
+                "stripe/charges/ch_paid",
+                amount.clone(),
+                "id",
+                "belongs to PaymentIntent pi_paid",
+            ),
+            (
+                "stripe/refunds/re_1",
+                json!({"charge": "ch_none"}),
+                "charge",
+                "No such charge: 'ch_none'",
+            ),
+            (
+                "stripe/refunds/re_1",
+                json!({"charge": "ch_paid", "amount": 1001}),
+                "amount",
+                "greater than unrefunded",
+            ),
+            (
+                "stripe/payment_intents/pi_1",
+                with("status", json!("done")),
+                "status",
+                "must be one of requires_payment_method",
+            ),
+            (
+                "stripe/payment_intents/pi_1",
+                with("latest_charge", json!("ch_paid")),
+                "latest_charge",
+                "not this PaymentIntent's",
+            ),
+            (
+                "stripe/payment_intents/pi_1",
+                with("latest_charge", json!("ch_1")),
+                "latest_charge",
+                "has no charge",
+            ),
+            (
+                "stripe/payment_methods/pm_1",
+                json!({"customer": "cus_none"}),
+                "customer",
+                "No such customer",
+            ),
+            ("orders/orders/a", json!({"id": "ord_1"}), "id", "given by the provider"),
+            ("orders/orders/a", json!({"reference": "b"}), "reference", "\"a\""),
+        ] {
+            let answer = app.call(put(path, &fields)).await;
+            let error = refusal(&answer);
+            assert_eq!(error["problems"][0]["field"], field, "{path} {fields}: {error}");
+            assert!(
+                error["message"].as_str().unwrap().contains(why),
+                "{path} {fields}: {error}"
             );
-            assert_nothing_counted(app);
-            for path in ["/v1/customers", "/v1/refunds", "/orders"] {
-                assert_eq!(shown(app, path).await["data"], json!([]), "{path}");
-            }
-            assert_eq!(
-                shown(app, "/v1/payment_intents").await["data"]
-                    .as_array()
+        }
+        let card = json!({"card": {"number": "4242424242424241", "exp_month": "May", "exp_year": 2040}});
+        let wrong = app.call(put("stripe/payment_methods/pm_1", &card)).await;
+        assert_eq!(refusal(&wrong)["problems"][0]["field"], "card[exp_month]");
+        let real = json!({"card": {"number": "4111111111111111", "exp_month": 1, "exp_year": 2040}});
+        let real = app.call(put("stripe/payment_methods/pm_1", &real)).await;
+        assert!(!real.text().contains("4111111111111111"), "{}", real.text());
+        for body in ["{", "nonsense"] {
+            let call = Call::new("PUT", "/_objects/stripe/customers/cus_1").body(body);
+            let call = call.header("content-length", &body.len().to_string());
+            assert!(
+                refusal(&app.call(call).await)["message"]
+                    .as_str()
                     .unwrap()
-                    .len(),
-                1
+                    .contains("no JSON")
             );
-            assert_eq!(shown(app, "/v1/charges").await["data"].as_array().unwrap().len(), 1);
-            assert_eq!(pending(app).await, 1000);
-        },
-    )
+        }
+        assert_eq!(
+            app.call(put("stripe/customers/cus_1?scpoe=a", &json!({}))).await.status,
+            400
+        );
+        assert_nothing_counted(app);
+        for path in ["/v1/customers", "/v1/refunds", "/orders"] {
+            assert_eq!(shown(app, path).await["data"], json!([]), "{path}");
+        }
+        assert_eq!(
+            shown(app, "/v1/payment_intents").await["data"]
+                .as_array()
+                .unwrap()
+                .len(),
+            1
+        );
+        assert_eq!(shown(app, "/v1/charges").await["data"].as_array().unwrap().len(), 1);
+        assert_eq!(pending(app).await, 1000);
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_scopes_objects_are_its_own_and_a_reset_takes_them() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let alice = app.call(put("stripe/customers/cus_1?scope=alice", &json!({}))).await;
-            assert_eq!(alice.status, 201);
-            let prefixed = Call::new("PUT", "/~bob/_objects/stripe/customers/cus_2");
-            assert_eq!(app.call(prefixed).await.status, 201, "no body is no field");
-            for (scope, id, status) in [
-                ("alice", "cus_1", 200),
-                ("bob", "cus_2", 200),
-                ("bob", "cus_1", 404),
-                ("default", "cus_1", 404),
-            ] {
-                let call = get(&format!("/v1/customers/{id}")).header("x-ackdrop-scope", scope);
-                assert_eq!(app.call(call).await.status, status, "{scope} {id}");
-            }
-            app.suite.reset(Some(&Scope::parse("alice").unwrap()));
-            let gone = get("/~alice/v1/customers/cus_1");
-            assert_eq!(app.call(gone).await.status, 404);
-        },
-    )
+    with_defaults(async |app: &App| {
+        let alice = app.call(put("stripe/customers/cus_1?scope=alice", &json!({}))).await;
+        assert_eq!(alice.status, 201);
+        let prefixed = Call::new("PUT", "/~bob/_objects/stripe/customers/cus_2");
+        assert_eq!(app.call(prefixed).await.status, 201, "no body is no field");
+        for (scope, id, status) in [
+            ("alice", "cus_1", 200),
+            ("bob", "cus_2", 200),
+            ("bob", "cus_1", 404),
+            ("default", "cus_1", 404),
+        ] {
+            let call = get(&format!("/v1/customers/{id}")).header("x-ackdrop-scope", scope);
+            assert_eq!(app.call(call).await.status, status, "{scope} {id}");
+        }
+        app.suite.reset(Some(&Scope::parse("alice").unwrap()));
+        let gone = get("/~alice/v1/customers/cus_1");
+        assert_eq!(app.call(gone).await.status, 404);
+    })
     .await;
 }
 
@@ -537,45 +522,42 @@ async fn a_wrong_seed_starts_nothing_and_says_all_that_is_wrong() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_can_be_put_is_listed_with_its_fields() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let objects = app.admin(Call::get("/_objects")).await["objects"].clone();
-            let names: Vec<&str> = objects["stripe"]
+    with_defaults(async |app: &App| {
+        let objects = app.admin(Call::get("/_objects")).await["objects"].clone();
+        let names: Vec<&str> = objects["stripe"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|r| r["name"].as_str().unwrap())
+            .collect();
+        assert_eq!(
+            names,
+            [
+                "customers",
+                "payment_methods",
+                "payment_intents",
+                "charges",
+                "refunds",
+                "setup_intents",
+                "tokens",
+                "products",
+                "prices",
+                "coupons",
+                "promotion_codes",
+                "webhook_endpoints",
+                "sources",
+                "meters",
+                "payouts",
+                "transfers"
+            ]
+        );
+        assert!(
+            objects["stripe"][0]["fields"]
                 .as_array()
                 .unwrap()
-                .iter()
-                .map(|r| r["name"].as_str().unwrap())
-                .collect();
-            assert_eq!(
-                names,
-                [
-                    "customers",
-                    "payment_methods",
-                    "payment_intents",
-                    "charges",
-                    "refunds",
-                    "setup_intents",
-                    "tokens",
-                    "products",
-                    "prices",
-                    "coupons",
-                    "promotion_codes",
-                    "webhook_endpoints",
-                    "sources",
-                    "meters",
-                    "payouts",
-                    "transfers"
-                ]
-            );
-            assert!(
-                objects["stripe"][0]["fields"]
-                    .as_array()
-                    .unwrap()
-                    .contains(&json!("email"))
-            );
-            assert_eq!(objects["orders"][0]["name"], "orders");
-        },
-    )
+                .contains(&json!("email"))
+        );
+        assert_eq!(objects["orders"][0]["name"], "orders");
+    })
     .await;
 }

@@ -3,7 +3,7 @@
 use wiremock::ResponseTemplate;
 
 use crate::relay::support::{spec, upstream};
-use crate::support::{App, Call, Conn, Leave, with};
+use crate::support::{App, Call, Conn, Leave, with, with_defaults};
 
 /// How often each way of leaving is tried: what is lost now and then must show.
 const ROUNDS: u64 = 8;
@@ -21,50 +21,44 @@ async fn send_three(conn: &mut Conn, path: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_are_carried_out_though_their_client_leaves() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let mut sent = 0;
-            for _ in 0..ROUNDS {
-                for leave in Leave::BOTH {
-                    for mut conn in app.connect_both_to("localhost").await {
-                        send_three(&mut conn, "/hooks/t").await;
-                        conn.leave(leave).await;
-                        sent += 1;
-                    }
+    with_defaults(async |app: &App| {
+        let mut sent = 0;
+        for _ in 0..ROUNDS {
+            for leave in Leave::BOTH {
+                for mut conn in app.connect_both_to("localhost").await {
+                    send_three(&mut conn, "/hooks/t").await;
+                    conn.leave(leave).await;
+                    sent += 1;
                 }
             }
-            app.until("all of them", |app| app.now("webhook").received == 3 * sent)
-                .await;
-            app.settled().await;
-            let counts = app.counts("webhook").await;
-            assert_eq!((counts.accepted, counts.read), (2 * sent, sent));
-        },
-    )
+        }
+        app.until("all of them", |app| app.now("webhook").received == 3 * sent)
+            .await;
+        app.settled().await;
+        let counts = app.counts("webhook").await;
+        assert_eq!((counts.accepted, counts.read), (2 * sent, sent));
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_half_closing_client_reads_exactly_the_answers_that_are_counted() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let (mut sent, mut read) = (0, 0);
-            for _ in 0..ROUNDS {
-                for mut conn in app.connect_both_to("localhost").await {
-                    send_three(&mut conn, "/hooks/t").await;
-                    conn.half_close().await;
-                    let answers = conn.rest().await.0;
-                    read += String::from_utf8_lossy(&answers).matches("HTTP/1.1 200").count() as u64;
-                    sent += 1;
-                }
+    with_defaults(async |app: &App| {
+        let (mut sent, mut read) = (0, 0);
+        for _ in 0..ROUNDS {
+            for mut conn in app.connect_both_to("localhost").await {
+                send_three(&mut conn, "/hooks/t").await;
+                conn.half_close().await;
+                let answers = conn.rest().await.0;
+                read += String::from_utf8_lossy(&answers).matches("HTTP/1.1 200").count() as u64;
+                sent += 1;
             }
-            app.settled().await;
-            let counts = app.counts("webhook").await;
-            assert_eq!((counts.accepted, counts.read), (2 * sent, sent));
-            assert_eq!((counts.answered, counts.lost), (read, 3 * sent - read));
-        },
-    )
+        }
+        app.settled().await;
+        let counts = app.counts("webhook").await;
+        assert_eq!((counts.accepted, counts.read), (2 * sent, sent));
+        assert_eq!((counts.answered, counts.lost), (read, 3 * sent - read));
+    })
     .await;
 }
 
@@ -91,44 +85,38 @@ async fn a_relay_forwards_all_of_them() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_begun_behind_an_answer_that_a_rule_withholds() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for fault in ["drop-after-commit", "drop-after-commit; how=truncate; bytes=20"] {
-                for leave in Leave::BOTH {
-                    let mut conn = app.connect().await;
-                    let mut bytes = Call::post("/hooks/first").fault(fault).bytes();
-                    bytes.extend(Call::post("/hooks/behind").bytes());
-                    conn.send(&bytes).await;
-                    conn.leave(leave).await;
-                }
+    with_defaults(async |app: &App| {
+        for fault in ["drop-after-commit", "drop-after-commit; how=truncate; bytes=20"] {
+            for leave in Leave::BOTH {
+                let mut conn = app.connect().await;
+                let mut bytes = Call::post("/hooks/first").fault(fault).bytes();
+                bytes.extend(Call::post("/hooks/behind").bytes());
+                conn.send(&bytes).await;
+                conn.leave(leave).await;
             }
-            app.until("the first of each", |app| app.now("webhook").received >= 4)
-                .await;
-            app.settled().await;
-            assert_eq!(app.counts("webhook").await.received, 4);
-        },
-    )
+        }
+        app.until("the first of each", |app| app.now("webhook").received >= 4)
+            .await;
+        app.settled().await;
+        assert_eq!(app.counts("webhook").await.received, 4);
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_inside_tls_counts_though_a_reset_follows_at_once() {
     const TIMES: u64 = 60;
-    with(
-        |b| b,
-        async |app: &App| {
-            let https = app.suite.addresses().https().unwrap();
-            for _ in 0..TIMES {
-                let mut conn = Conn::tls(https, app.suite.ca_pem(), "localhost").await;
-                conn.send(&Call::post("/hooks/t").body("x").bytes()).await;
-                conn.leave(Leave::Rst).await;
-            }
-            app.until("all of them", |app| app.now("webhook").received == TIMES)
-                .await;
-            app.settled().await;
-            assert_eq!(app.counts("webhook").await.accepted, TIMES);
-        },
-    )
+    with_defaults(async |app: &App| {
+        let https = app.suite.addresses().https().unwrap();
+        for _ in 0..TIMES {
+            let mut conn = Conn::tls(https, app.suite.ca_pem(), "localhost").await;
+            conn.send(&Call::post("/hooks/t").body("x").bytes()).await;
+            conn.leave(Leave::Rst).await;
+        }
+        app.until("all of them", |app| app.now("webhook").received == TIMES)
+            .await;
+        app.settled().await;
+        assert_eq!(app.counts("webhook").await.accepted, TIMES);
+    })
     .await;
 }

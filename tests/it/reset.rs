@@ -7,7 +7,7 @@ use ackdrop::store::Scope;
 use futures_util::future::join_all;
 use serde_json::json;
 
-use crate::support::{App, Call, Conn, with};
+use crate::support::{App, Call, Conn, with, with_defaults};
 
 /// Scopes a call.
 fn scoped(call: Call, scope: &str) -> Call {
@@ -58,59 +58,53 @@ async fn end_all(mut conns: Vec<Conn>) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_from_before_counts_or_stays_in_its_scope_and_no_other_is_touched() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let alice = begin_all(app, "alice").await;
-            let bob = begin_all(app, "bob").await;
-            let of_bob = app.of("bob");
-            let reset = app.admin(Call::post("/_reset?scope=alice")).await;
-            assert_eq!(reset["generation"], 2);
-            end_all(alice).await;
-            let counts = app.of("alice");
-            assert_eq!((counts.received, counts.open, counts.accepted), (0, 0, 0));
-            assert!(app.entries().iter().all(|entry| &*entry.scope == "bob"));
-            let orders = app.admin(scoped(Call::get("/orders"), "alice")).await;
-            assert_eq!(orders["data"], json!([]), "{orders}");
-            assert_eq!((app.of("bob"), app.held(None).len()), (of_bob, 2));
-            // Every key is free again.
-            for key in [
-                "hold-before-commit",
-                "delay; at=before; delay=10m",
-                "drop-after-commit; how=hang",
-            ] {
-                let call = scoped(Call::order("new"), "alice").key(&format!("\"{key}\""));
-                assert_eq!(app.call(call).await.header("idempotent-replayed"), None, "{key}");
-            }
+    with_defaults(async |app: &App| {
+        let alice = begin_all(app, "alice").await;
+        let bob = begin_all(app, "bob").await;
+        let of_bob = app.of("bob");
+        let reset = app.admin(Call::post("/_reset?scope=alice")).await;
+        assert_eq!(reset["generation"], 2);
+        end_all(alice).await;
+        let counts = app.of("alice");
+        assert_eq!((counts.received, counts.open, counts.accepted), (0, 0, 0));
+        assert!(app.entries().iter().all(|entry| &*entry.scope == "bob"));
+        let orders = app.admin(scoped(Call::get("/orders"), "alice")).await;
+        assert_eq!(orders["data"], json!([]), "{orders}");
+        assert_eq!((app.of("bob"), app.held(None).len()), (of_bob, 2));
+        // Every key is free again.
+        for key in [
+            "hold-before-commit",
+            "delay; at=before; delay=10m",
+            "drop-after-commit; how=hang",
+        ] {
+            let call = scoped(Call::order("new"), "alice").key(&format!("\"{key}\""));
+            assert_eq!(app.call(call).await.header("idempotent-replayed"), None, "{key}");
+        }
 
-            let reset = app.admin(Call::post("/_reset")).await;
-            assert_eq!(reset["generation"], 2);
-            end_all(bob).await;
-            assert_eq!(app.suite.stats().total.received, 0);
-            assert!(app.entries().is_empty() && app.held(None).is_empty());
-            let generation = |scope: &str| app.suite.stats_of(&Scope::parse(scope).unwrap()).generation;
-            assert_eq!((generation("alice"), generation("bob")), (3, 2));
-        },
-    )
+        let reset = app.admin(Call::post("/_reset")).await;
+        assert_eq!(reset["generation"], 2);
+        end_all(bob).await;
+        assert_eq!(app.suite.stats().total.received, 0);
+        assert!(app.entries().is_empty() && app.held(None).is_empty());
+        let generation = |scope: &str| app.suite.stats_of(&Scope::parse(scope).unwrap()).generation;
+        assert_eq!((generation("alice"), generation("bob")), (3, 2));
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn without_any_rule_a_call_from_before_makes_nothing_either() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let (mut conn, order) = (app.connect().await, Call::order("17").bytes());
-            let (begin, end) = order.split_at(order.len() - 3);
-            conn.send(begin).await;
-            app.until("it has begun", |app| app.now("orders").in_flight == 1).await;
-            app.admin(Call::post("/_reset")).await;
-            conn.send(end).await;
-            assert_eq!(conn.rest().await.0, b"");
-            assert_eq!((app.now("orders").received, app.effects("order")), (0, 0));
-            assert_eq!(app.admin(Call::get("/orders")).await["data"], json!([]));
-        },
-    )
+    with_defaults(async |app: &App| {
+        let (mut conn, order) = (app.connect().await, Call::order("17").bytes());
+        let (begin, end) = order.split_at(order.len() - 3);
+        conn.send(begin).await;
+        app.until("it has begun", |app| app.now("orders").in_flight == 1).await;
+        app.admin(Call::post("/_reset")).await;
+        conn.send(end).await;
+        assert_eq!(conn.rest().await.0, b"");
+        assert_eq!((app.now("orders").received, app.effects("order")), (0, 0));
+        assert_eq!(app.admin(Call::get("/orders")).await["data"], json!([]));
+    })
     .await;
 }
 
@@ -231,72 +225,66 @@ async fn a_rule_that_was_armed_again_hits_the_first_of_each_generation_whatever_
 
 #[tokio::test(flavor = "multi_thread")]
 async fn racing_two_hundred_calls_leaves_counts_of_the_last_generation_alone() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let call = async |n: usize| {
-                let mut conn = app.connect().await;
-                let call = Call::order(&format!("o{n}")).key(&format!("k{n}"));
-                let call = match n % 4 {
-                    0 => call.fault("delay; at=before; delay=5ms"),
-                    1 => call.fault("drop-after-commit; how=reset"),
-                    _ => call,
-                };
-                conn.send(&call.header("connection", "close").bytes()).await;
-                conn.rest().await;
+    with_defaults(async |app: &App| {
+        let call = async |n: usize| {
+            let mut conn = app.connect().await;
+            let call = Call::order(&format!("o{n}")).key(&format!("k{n}"));
+            let call = match n % 4 {
+                0 => call.fault("delay; at=before; delay=5ms"),
+                1 => call.fault("drop-after-commit; how=reset"),
+                _ => call,
             };
-            let resets = async {
-                for n in 0..20 {
-                    app.admin(Call::post(if n % 2 == 0 { "/_reset" } else { "/_reset?scope=default" }))
-                        .await;
-                    app.check();
-                }
-            };
-            tokio::join!(join_all((0..200).map(call)), resets);
-            app.settled().await;
-            let stats = app.suite.stats_of(&Scope::default());
-            assert!(stats.generation > 10, "{}", stats.generation);
-            let entries = app.entries();
-            assert!(entries.iter().all(|entry| entry.generation == stats.generation));
-            assert_eq!(entries.len() as u64, stats.total.received);
-            let orders = app.call(Call::get("/orders?limit=100")).await.json();
-            let (made, more) = (orders["data"].as_array().unwrap().len() as u64, &orders["has_more"]);
-            assert!(
-                *more == json!(true) || made == stats.total.accepted,
-                "{made} of {}",
-                stats.total.accepted
-            );
-            assert_eq!(app.effects("order"), stats.total.accepted);
-        },
-    )
+            conn.send(&call.header("connection", "close").bytes()).await;
+            conn.rest().await;
+        };
+        let resets = async {
+            for n in 0..20 {
+                app.admin(Call::post(if n % 2 == 0 { "/_reset" } else { "/_reset?scope=default" }))
+                    .await;
+                app.check();
+            }
+        };
+        tokio::join!(join_all((0..200).map(call)), resets);
+        app.settled().await;
+        let stats = app.suite.stats_of(&Scope::default());
+        assert!(stats.generation > 10, "{}", stats.generation);
+        let entries = app.entries();
+        assert!(entries.iter().all(|entry| entry.generation == stats.generation));
+        assert_eq!(entries.len() as u64, stats.total.received);
+        let orders = app.call(Call::get("/orders?limit=100")).await.json();
+        let (made, more) = (orders["data"].as_array().unwrap().len() as u64, &orders["has_more"]);
+        assert!(
+            *more == json!(true) || made == stats.total.accepted,
+            "{made} of {}",
+            stats.total.accepted
+        );
+        assert_eq!(app.effects("order"), stats.total.accepted);
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reset_says_what_is_gone_and_can_keep_webhook_endpoints() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let create = || {
-                Call::stripe(
-                    "/v1/webhook_endpoints",
-                    "url=http://127.0.0.1:1/n8n&enabled_events[]=charge.failed",
-                )
-            };
-            let endpoint = app.admin(create()).await;
-            app.fault(json!({"mode": "lost-response", "on": 9})).await;
-            let kept = app.admin(Call::post("/_reset?keep=endpoints")).await;
-            assert_eq!(
-                kept["took"],
-                json!({"effects": {"webhook_endpoint": 1}, "faults": 1, "webhook_endpoints": []})
-            );
-            let path = format!("/v1/webhook_endpoints/{}", endpoint["id"].as_str().unwrap());
-            assert_eq!(app.admin(Call::stripe(&path, "")).await["id"], endpoint["id"]);
-            let taken = app.admin(Call::post("/_reset")).await;
-            let gone = json!([{"scope": "default", "id": endpoint["id"], "url": "http://127.0.0.1:1/n8n"}]);
-            assert_eq!(taken["took"]["webhook_endpoints"], gone);
-            assert_eq!(app.call(Call::post("/_reset?keep=all")).await.status, 400);
-        },
-    )
+    with_defaults(async |app: &App| {
+        let create = || {
+            Call::stripe(
+                "/v1/webhook_endpoints",
+                "url=http://127.0.0.1:1/n8n&enabled_events[]=charge.failed",
+            )
+        };
+        let endpoint = app.admin(create()).await;
+        app.fault(json!({"mode": "lost-response", "on": 9})).await;
+        let kept = app.admin(Call::post("/_reset?keep=endpoints")).await;
+        assert_eq!(
+            kept["took"],
+            json!({"effects": {"webhook_endpoint": 1}, "faults": 1, "webhook_endpoints": []})
+        );
+        let path = format!("/v1/webhook_endpoints/{}", endpoint["id"].as_str().unwrap());
+        assert_eq!(app.admin(Call::stripe(&path, "")).await["id"], endpoint["id"]);
+        let taken = app.admin(Call::post("/_reset")).await;
+        let gone = json!([{"scope": "default", "id": endpoint["id"], "url": "http://127.0.0.1:1/n8n"}]);
+        assert_eq!(taken["took"]["webhook_endpoints"], gone);
+        assert_eq!(app.call(Call::post("/_reset?keep=all")).await.status, 400);
+    })
     .await;
 }

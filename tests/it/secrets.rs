@@ -4,7 +4,7 @@ use serde_json::json;
 use wiremock::ResponseTemplate;
 
 use crate::relay::support::{spec, upstream};
-use crate::support::{App, Call, mail_text, with};
+use crate::support::{App, Call, mail_text, with, with_defaults};
 
 const KEY: &str = "sk_test_51HxYzAbCdEfGhIjKl";
 const CARD: &str = "4242424242424242";
@@ -62,118 +62,109 @@ async fn tell_all(app: &App) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn none_is_shown_anywhere() {
-    with(
-        |b| b,
-        async |app: &App| {
-            app.fault(
-                json!({"mode": "refuse", "header": {"authorization": format!("Bearer {KEY}x")}, "provider": "orders"}),
-            )
+    with_defaults(async |app: &App| {
+        app.fault(
+            json!({"mode": "refuse", "header": {"authorization": format!("Bearer {KEY}x")}, "provider": "orders"}),
+        )
+        .await;
+        app.fault(json!({"mode": "refuse", "key": "nobody", "provider": "orders"}))
             .await;
-            app.fault(json!({"mode": "refuse", "key": "nobody", "provider": "orders"}))
-                .await;
-            tell_all(app).await;
-            app.fault(json!({"mode": "hold-before-commit", "on": 1})).await;
-            let mut held = app.connect().await;
-            held.send(&everywhere(Call::order("held")).key(KEY).bytes()).await;
-            app.until("the hold", |app| app.suite.holds().list(None).len() == 1)
-                .await;
+        tell_all(app).await;
+        app.fault(json!({"mode": "hold-before-commit", "on": 1})).await;
+        let mut held = app.connect().await;
+        held.send(&everywhere(Call::order("held")).key(KEY).bytes()).await;
+        app.until("the hold", |app| app.suite.holds().list(None).len() == 1)
+            .await;
 
-            let mut shown = Vec::new();
-            for path in [
-                "/_events?limit=1000",
-                "/_stats",
-                "/_mail",
-                "/_hooks",
-                "/_holds",
-                "/_scopes",
-            ] {
-                shown.push((path.to_owned(), app.call(Call::get(path)).await.text()));
-            }
-            for mail in app.mails("").await {
-                let path = format!("/_mail/{}", mail["id"].as_str().unwrap());
-                shown.push((path.clone(), app.call(Call::get(&path)).await.text()));
-            }
-            for target in [format!("t/{KEY}"), "form".to_owned(), "binary".to_owned()] {
-                shown.push((
-                    target.clone(),
-                    app.call(Call::get(&format!("/_hooks/{target}"))).await.text(),
-                ));
-            }
-            let faults = app.call(Call::get("/_faults")).await.json();
-            let misses: Vec<_> = faults["faults"]
-                .as_array()
-                .unwrap()
-                .iter()
-                .map(|rule| rule["near_miss"].to_string())
-                .collect();
-            shown.push(("near misses".to_owned(), misses.join("\n")));
-            let lines: Vec<_> = app.entries().iter().map(ackdrop::ledger::Entry::log_line).collect();
-            shown.push(("the log".to_owned(), lines.join("\n")));
-            drop(held);
+        let mut shown = Vec::new();
+        for path in [
+            "/_events?limit=1000",
+            "/_stats",
+            "/_mail",
+            "/_hooks",
+            "/_holds",
+            "/_scopes",
+        ] {
+            shown.push((path.to_owned(), app.call(Call::get(path)).await.text()));
+        }
+        for mail in app.mails("").await {
+            let path = format!("/_mail/{}", mail["id"].as_str().unwrap());
+            shown.push((path.clone(), app.call(Call::get(&path)).await.text()));
+        }
+        for target in [format!("t/{KEY}"), "form".to_owned(), "binary".to_owned()] {
+            shown.push((
+                target.clone(),
+                app.call(Call::get(&format!("/_hooks/{target}"))).await.text(),
+            ));
+        }
+        let faults = app.call(Call::get("/_faults")).await.json();
+        let misses: Vec<_> = faults["faults"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|rule| rule["near_miss"].to_string())
+            .collect();
+        shown.push(("near misses".to_owned(), misses.join("\n")));
+        let lines: Vec<_> = app.entries().iter().map(ackdrop::ledger::Entry::log_line).collect();
+        shown.push(("the log".to_owned(), lines.join("\n")));
+        drop(held);
 
-            assert!(shown[0].1.len() > 1000 && shown.len() == 12, "{}", shown.len());
-            for (place, text) in &shown {
-                for secret in ALL {
-                    let at = text
-                        .find(secret)
-                        .map(|at| &text[at.saturating_sub(80)..at + secret.len()]);
-                    assert!(at.is_none(), "{secret} in {place}: …{}", at.unwrap_or_default());
-                }
-                // Four digits can stand in a time as well: they are a secret behind their name alone.
-                for (at, _) in text.match_indices("cvc") {
-                    let behind: String = text[at..].chars().take(24).collect();
-                    assert!(!behind.contains(CVC), "{place}: {behind}");
-                }
+        assert!(shown[0].1.len() > 1000 && shown.len() == 12, "{}", shown.len());
+        for (place, text) in &shown {
+            for secret in ALL {
+                let at = text
+                    .find(secret)
+                    .map(|at| &text[at.saturating_sub(80)..at + secret.len()]);
+                assert!(at.is_none(), "{secret} in {place}: …{}", at.unwrap_or_default());
             }
-            assert!(shown[0].1.contains("[secret:"), "what is replaced leaves a mark");
-        },
-    )
+            // Four digits can stand in a time as well: they are a secret behind their name alone.
+            for (at, _) in text.match_indices("cvc") {
+                let behind: String = text[at..].chars().take(24).collect();
+                assert!(!behind.contains(CVC), "{place}: {behind}");
+            }
+        }
+        assert!(shown[0].1.contains("[secret:"), "what is replaced leaves a mark");
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_replaced_can_still_be_told_apart() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for key in [KEY, KEY, "sk_test_51Other"] {
-                app.call(
-                    Call::post("/hooks/t")
-                        .body(key)
-                        .header("authorization", &format!("Bearer {key}")),
-                )
-                .await;
-            }
-            let events = app.admin(Call::get("/_events")).await;
-            let mut entries = events["events"].as_array().unwrap().clone();
-            entries.sort_by_key(|entry| entry["id"].as_u64());
-            let bodies: Vec<_> = entries.iter().map(|entry| entry["request"]["body"].clone()).collect();
-            assert_eq!(bodies[0], bodies[1]);
-            assert_ne!(bodies[0], bodies[2]);
-            assert_eq!(
-                app.counts("webhook").await.duplicates,
-                1,
-                "what is counted is what was sent"
-            );
-        },
-    )
+    with_defaults(async |app: &App| {
+        for key in [KEY, KEY, "sk_test_51Other"] {
+            app.call(
+                Call::post("/hooks/t")
+                    .body(key)
+                    .header("authorization", &format!("Bearer {key}")),
+            )
+            .await;
+        }
+        let events = app.admin(Call::get("/_events")).await;
+        let mut entries = events["events"].as_array().unwrap().clone();
+        entries.sort_by_key(|entry| entry["id"].as_u64());
+        let bodies: Vec<_> = entries.iter().map(|entry| entry["request"]["body"].clone()).collect();
+        assert_eq!(bodies[0], bodies[1]);
+        assert_ne!(bodies[0], bodies[2]);
+        assert_eq!(
+            app.counts("webhook").await.duplicates,
+            1,
+            "what is counted is what was sent"
+        );
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_response_that_is_shown_in_part_has_no_part_of_a_secret() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let settings = json!({"body": format!("postgres://u:{URL_PASSWORD}@h/db")});
-            app.admin(Call::new("PUT", "/_hooks/a").json(&settings)).await;
-            app.call(Call::post("/hooks/a")).await;
-            app.settled().await;
-            let events = app.admin(Call::get("/_events?body_bytes=21")).await;
-            let shown = events["events"][0]["answer"]["body"].as_str().unwrap();
-            assert!(shown.starts_with("postgres://u:[secret:"), "{shown}");
-        },
-    )
+    with_defaults(async |app: &App| {
+        let settings = json!({"body": format!("postgres://u:{URL_PASSWORD}@h/db")});
+        app.admin(Call::new("PUT", "/_hooks/a").json(&settings)).await;
+        app.call(Call::post("/hooks/a")).await;
+        app.settled().await;
+        let events = app.admin(Call::get("/_events?body_bytes=21")).await;
+        let shown = events["events"][0]["answer"]["body"].as_str().unwrap();
+        assert!(shown.starts_with("postgres://u:[secret:"), "{shown}");
+    })
     .await;
 }
 
@@ -208,26 +199,23 @@ async fn a_body_that_is_recorded_in_part_has_no_part_of_a_secret() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_summary_of_a_long_email_has_no_part_of_a_secret() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let mut stream = app.connect().await;
-            stream.send(&Call::get("/_events/stream?summary=true").bytes()).await;
-            stream.answer_head().await;
-            let start = format!("{} postgres://u:", "x".repeat(1_978));
-            let text = format!("{start}{URL_PASSWORD}@h/db");
-            let email = json!({"from": "a@example.com", "to": "b@example.com", "subject": "Login", "text": text});
-            app.call(Call::post("/resend/emails").json(&email)).await;
-            app.post("b@example.com", &mail_text("1@shop.test", &text)).await;
-            let events = app.admin(Call::get("/_events?summary=true")).await;
-            for event in 0..2 {
-                let summary = events["events"][event]["summary"].to_string();
-                assert!(
-                    summary.contains(&start) && !summary.contains(&URL_PASSWORD[..6]),
-                    "{summary}"
-                );
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        let mut stream = app.connect().await;
+        stream.send(&Call::get("/_events/stream?summary=true").bytes()).await;
+        stream.answer_head().await;
+        let start = format!("{} postgres://u:", "x".repeat(1_978));
+        let text = format!("{start}{URL_PASSWORD}@h/db");
+        let email = json!({"from": "a@example.com", "to": "b@example.com", "subject": "Login", "text": text});
+        app.call(Call::post("/resend/emails").json(&email)).await;
+        app.post("b@example.com", &mail_text("1@shop.test", &text)).await;
+        let events = app.admin(Call::get("/_events?summary=true")).await;
+        for event in 0..2 {
+            let summary = events["events"][event]["summary"].to_string();
+            assert!(
+                summary.contains(&start) && !summary.contains(&URL_PASSWORD[..6]),
+                "{summary}"
+            );
+        }
+    })
     .await;
 }

@@ -4,35 +4,32 @@ use serde_json::json;
 use wiremock::ResponseTemplate;
 
 use crate::relay::support::{spec, upstream};
-use crate::support::{App, Call, with};
+use crate::support::{App, Call, with, with_defaults};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn mocks_serve_it_wherever_the_base_url_ends() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let customer = |path| Call::stripe(path, "name=Ida").key("k");
-            let first = app.call(customer("/~a/v1/customers")).await;
-            for path in ["/~a//v1/customers", "//~a/v1//customers"] {
-                assert_eq!(app.call(customer(path)).await.body, first.body, "{path}");
-            }
-            let message = json!({"channel": "c", "text": "t"});
-            for path in [
-                "/slack//api/chat.postMessage",
-                "/slack/api//chat.postMessage",
-                "//hooks/a",
-                "/hooks//a",
-            ] {
-                app.call(Call::post(path).json(&message)).await;
-            }
-            let stats = app.admin(Call::get("//_stats")).await;
-            assert_eq!(stats["effects"], json!({"customer": 1, "delivery": 2, "message": 2}));
-            assert_eq!(
-                (&stats["total"]["duplicates"], &stats["unmatched"]),
-                (&json!(2), &json!(0))
-            );
-        },
-    )
+    with_defaults(async |app: &App| {
+        let customer = |path| Call::stripe(path, "name=Ida").key("k");
+        let first = app.call(customer("/~a/v1/customers")).await;
+        for path in ["/~a//v1/customers", "//~a/v1//customers"] {
+            assert_eq!(app.call(customer(path)).await.body, first.body, "{path}");
+        }
+        let message = json!({"channel": "c", "text": "t"});
+        for path in [
+            "/slack//api/chat.postMessage",
+            "/slack/api//chat.postMessage",
+            "//hooks/a",
+            "/hooks//a",
+        ] {
+            app.call(Call::post(path).json(&message)).await;
+        }
+        let stats = app.admin(Call::get("//_stats")).await;
+        assert_eq!(stats["effects"], json!({"customer": 1, "delivery": 2, "message": 2}));
+        assert_eq!(
+            (&stats["total"]["duplicates"], &stats["unmatched"]),
+            (&json!(2), &json!(0))
+        );
+    })
     .await;
 }
 

@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::relay::support::{Raw, read_head, spec};
-use crate::support::{App, Call, Conn, End, with};
+use crate::support::{App, Call, Conn, End, with, with_defaults};
 
 const MOMENT: Duration = Duration::from_millis(50);
 const CHUNKED: &str = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\nconnection: close\r\n\r\n5\r\nhello\r\n";
@@ -30,52 +30,46 @@ async fn hangs(app: &App, provider: &str, withheld: u64, mut conn: Conn) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_mock_sends_its_head_and_so_many_bytes_but_never_the_last() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let charge = Call::charge().key("k");
-            let whole = app.call(charge.clone()).await.body;
-            let all = whole.len();
-            let mut withheld = 0;
-            for bytes in [0, 1, 20, all - 1, all, all + 5000] {
-                for mut conn in app.connect_both().await {
-                    // The request behind it is never served.
-                    let calls = [charge.clone().fault(&stall(bytes)).bytes(), Call::charge().bytes()];
-                    conn.send(&calls.concat()).await;
-                    let head = conn.answer_head().await;
-                    assert_eq!(head.header("content-length"), Some(&*all.to_string()));
-                    let sent = bytes.min(all - 1);
-                    assert_eq!(conn.read_exact(sent).await, whole[..sent]);
-                    withheld += 1;
-                    hangs(app, "stripe", withheld, conn).await;
-                }
+    with_defaults(async |app: &App| {
+        let charge = Call::charge().key("k");
+        let whole = app.call(charge.clone()).await.body;
+        let all = whole.len();
+        let mut withheld = 0;
+        for bytes in [0, 1, 20, all - 1, all, all + 5000] {
+            for mut conn in app.connect_both().await {
+                // The request behind it is never served.
+                let calls = [charge.clone().fault(&stall(bytes)).bytes(), Call::charge().bytes()];
+                conn.send(&calls.concat()).await;
+                let head = conn.answer_head().await;
+                assert_eq!(head.header("content-length"), Some(&*all.to_string()));
+                let sent = bytes.min(all - 1);
+                assert_eq!(conn.read_exact(sent).await, whole[..sent]);
+                withheld += 1;
+                hangs(app, "stripe", withheld, conn).await;
             }
-            let counts = app.counts("stripe").await;
-            assert_eq!((counts.accepted, counts.replayed, counts.answered), (1, 12, 1));
-            let fired = app.entries().pop().unwrap().fired.remove(0);
-            assert_eq!((fired.mode, fired.how), ("drop-after-commit", Some("hang")));
-        },
-    )
+        }
+        let counts = app.counts("stripe").await;
+        assert_eq!((counts.accepted, counts.replayed, counts.answered), (1, 12, 1));
+        let fired = app.entries().pop().unwrap().fired.remove(0);
+        assert_eq!((fired.mode, fired.how), ("drop-after-commit", Some("hang")));
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_part_that_is_larger_than_the_buffers_arrives_whole() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let large = json!({"reference": "large", "text": "x".repeat(5 << 20)});
-            assert_eq!(app.call(Call::post("/orders").json(&large)).await.status, 201);
-            app.fault(json!({"mode": "drop-after-commit", "how": "hang", "bytes": 4 << 20, "outcome": "read"}))
-                .await;
-            for (mut conn, withheld) in app.connect_both().await.into_iter().zip(1..) {
-                conn.send(&Call::get("/orders/large").bytes()).await;
-                assert_eq!(conn.answer_head().await.status, 200);
-                conn.read_exact(4 << 20).await;
-                hangs(app, "orders", withheld, conn).await;
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        let large = json!({"reference": "large", "text": "x".repeat(5 << 20)});
+        assert_eq!(app.call(Call::post("/orders").json(&large)).await.status, 201);
+        app.fault(json!({"mode": "drop-after-commit", "how": "hang", "bytes": 4 << 20, "outcome": "read"}))
+            .await;
+        for (mut conn, withheld) in app.connect_both().await.into_iter().zip(1..) {
+            conn.send(&Call::get("/orders/large").bytes()).await;
+            assert_eq!(conn.answer_head().await.status, 200);
+            conn.read_exact(4 << 20).await;
+            hangs(app, "orders", withheld, conn).await;
+        }
+    })
     .await;
 }
 
@@ -161,22 +155,19 @@ async fn a_stream_stalls_without_waiting_for_its_end() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stall_reaches_through_the_forward_proxy() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let mut tunnel = app.connect().await;
-            tunnel.send(&Call::new("CONNECT", "api.stripe.com:443").bytes()).await;
-            assert_eq!(tunnel.answer_head().await.status, 200);
-            let tunnel = tunnel.secure(app.suite.ca_pem(), "api.stripe.com").await;
-            let absolute = Call::stripe("http://api.stripe.com/v1/customers", "name=a");
-            for (withheld, mut conn, call) in [(1, tunnel, Call::charge()), (2, app.connect().await, absolute)] {
-                conn.send(&call.fault(&stall(1)).bytes()).await;
-                assert_eq!(conn.answer_head().await.status, 200);
-                assert_eq!(conn.read_exact(1).await, b"{");
-                hangs(app, "stripe", withheld, conn).await;
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        let mut tunnel = app.connect().await;
+        tunnel.send(&Call::new("CONNECT", "api.stripe.com:443").bytes()).await;
+        assert_eq!(tunnel.answer_head().await.status, 200);
+        let tunnel = tunnel.secure(app.suite.ca_pem(), "api.stripe.com").await;
+        let absolute = Call::stripe("http://api.stripe.com/v1/customers", "name=a");
+        for (withheld, mut conn, call) in [(1, tunnel, Call::charge()), (2, app.connect().await, absolute)] {
+            conn.send(&call.fault(&stall(1)).bytes()).await;
+            assert_eq!(conn.answer_head().await.status, 200);
+            assert_eq!(conn.read_exact(1).await, b"{");
+            hangs(app, "stripe", withheld, conn).await;
+        }
+    })
     .await;
 }
 
@@ -199,37 +190,31 @@ async fn a_stall_ends_at_the_cap_by_a_reset_and_with_the_server() {
     )
     .await;
     let mut open = None;
-    with(
-        |b| b,
-        async |app: &App| {
-            for (conn, end) in app.connect_both().await.into_iter().zip([End::Orderly, End::Truncated]) {
-                let mut conn = stalled(conn).await;
-                assert!(conn.is_silent(MOMENT).await);
-                app.suite.reset(Some(&Scope::default()));
-                assert_eq!(conn.rest().await, (vec![], end));
-            }
-            open = Some(stalled(app.connect().await).await);
-        },
-    )
+    with_defaults(async |app: &App| {
+        for (conn, end) in app.connect_both().await.into_iter().zip([End::Orderly, End::Truncated]) {
+            let mut conn = stalled(conn).await;
+            assert!(conn.is_silent(MOMENT).await);
+            app.suite.reset(Some(&Scope::default()));
+            assert_eq!(conn.rest().await, (vec![], end));
+        }
+        open = Some(stalled(app.connect().await).await);
+    })
     .await;
     assert_eq!(open.unwrap().rest().await, (vec![], End::Orderly));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rule_for_any_provider_stalls_no_email() {
-    with(
-        |b| b,
-        async |app: &App| {
-            app.fault(json!({"mode": "drop-after-commit", "how": "hang", "bytes": 1, "on": 1}))
-                .await;
-            let reply = app.post("b@example.com", "Subject: a\r\n\r\nb\r\n").await;
-            assert!(reply.starts_with("250"), "{reply}");
-            let mut conn = app.connect().await;
-            conn.send(&Call::charge().bytes()).await;
-            assert_eq!(conn.answer_head().await.status, 200);
-            assert_eq!(conn.read_exact(1).await, b"{");
-            hangs(app, "stripe", 1, conn).await;
-        },
-    )
+    with_defaults(async |app: &App| {
+        app.fault(json!({"mode": "drop-after-commit", "how": "hang", "bytes": 1, "on": 1}))
+            .await;
+        let reply = app.post("b@example.com", "Subject: a\r\n\r\nb\r\n").await;
+        assert!(reply.starts_with("250"), "{reply}");
+        let mut conn = app.connect().await;
+        conn.send(&Call::charge().bytes()).await;
+        assert_eq!(conn.answer_head().await.status, 200);
+        assert_eq!(conn.read_exact(1).await, b"{");
+        hangs(app, "stripe", 1, conn).await;
+    })
     .await;
 }

@@ -9,7 +9,7 @@ use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, pem::PemObject as _};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto::ring};
 
-use crate::support::{App, Call, Conn, with};
+use crate::support::{App, Call, Conn, with, with_defaults};
 
 /// Shakes hands as a client that trusts this CA alone.
 async fn shake(app: &App, ca: &str, name: &str, alpn: &[&[u8]]) -> std::io::Result<TlsStream<TcpStream>> {
@@ -30,65 +30,53 @@ async fn shake(app: &App, ca: &str, name: &str, alpn: &[&[u8]]) -> std::io::Resu
 
 #[tokio::test(flavor = "multi_thread")]
 async fn any_name_and_no_name_are_served() {
-    with(
-        |b| b,
-        async |app: &App| {
-            // A client that names an address sends no SNI.
-            for name in ["api.stripe.com", "hooks.example.org", "localhost", "127.0.0.1", "::1"] {
-                let mut conn = Conn::tls(app.suite.addresses().https().unwrap(), app.suite.ca_pem(), name).await;
-                conn.send(&Call::get("/_ready").bytes()).await;
-                let status = conn.answer().await.status;
-                // On Stripe's own name all is Stripe's, and nothing the suite's.
-                assert!(status == 200 || name == "api.stripe.com", "{name}: {status}");
-            }
-            let mut conn = app.connect_tls(app.suite.addresses().https().unwrap()).await;
-            conn.send(&Call::order("a").bytes()).await;
-            assert_eq!((conn.answer().await.status, app.effects("order")), (201, 1));
-        },
-    )
+    with_defaults(async |app: &App| {
+        // A client that names an address sends no SNI.
+        for name in ["api.stripe.com", "hooks.example.org", "localhost", "127.0.0.1", "::1"] {
+            let mut conn = Conn::tls(app.suite.addresses().https().unwrap(), app.suite.ca_pem(), name).await;
+            conn.send(&Call::get("/_ready").bytes()).await;
+            let status = conn.answer().await.status;
+            // On Stripe's own name all is Stripe's, and nothing the suite's.
+            assert!(status == 200 || name == "api.stripe.com", "{name}: {status}");
+        }
+        let mut conn = app.connect_tls(app.suite.addresses().https().unwrap()).await;
+        conn.send(&Call::order("a").bytes()).await;
+        assert_eq!((conn.answer().await.status, app.effects("order")), (201, 1));
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_offers_http_2_gets_http_1() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let ca = app.suite.ca_pem();
-            let mut both = shake(app, ca, "localhost", &[b"h2", b"http/1.1"]).await.unwrap();
-            assert_eq!(both.get_ref().1.alpn_protocol(), Some(&b"http/1.1"[..]));
-            both.write_all(&Call::order("a").header("connection", "close").bytes())
-                .await
-                .unwrap();
-            let mut answer = Vec::new();
-            both.read_to_end(&mut answer).await.unwrap();
-            assert!(answer.starts_with(b"HTTP/1.1 201"));
-            let none = shake(app, ca, "localhost", &[]).await.unwrap();
-            assert_eq!(none.get_ref().1.alpn_protocol(), None);
-            assert!(
-                shake(app, ca, "localhost", &[b"h2"]).await.is_err(),
-                "nothing in common"
-            );
-        },
-    )
+    with_defaults(async |app: &App| {
+        let ca = app.suite.ca_pem();
+        let mut both = shake(app, ca, "localhost", &[b"h2", b"http/1.1"]).await.unwrap();
+        assert_eq!(both.get_ref().1.alpn_protocol(), Some(&b"http/1.1"[..]));
+        both.write_all(&Call::order("a").header("connection", "close").bytes())
+            .await
+            .unwrap();
+        let mut answer = Vec::new();
+        both.read_to_end(&mut answer).await.unwrap();
+        assert!(answer.starts_with(b"HTTP/1.1 201"));
+        let none = shake(app, ca, "localhost", &[]).await.unwrap();
+        assert_eq!(none.get_ref().1.alpn_protocol(), None);
+        assert!(
+            shake(app, ca, "localhost", &[b"h2"]).await.is_err(),
+            "nothing in common"
+        );
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn another_suites_ca_is_not_trusted() {
-    with(
-        |b| b,
-        async |app: &App| {
-            with(
-                |b| b,
-                async |other: &App| {
-                    assert!(shake(app, other.suite.ca_pem(), "localhost", &[]).await.is_err());
-                    assert!(shake(other, other.suite.ca_pem(), "localhost", &[]).await.is_ok());
-                },
-            )
-            .await;
-        },
-    )
+    with_defaults(async |app: &App| {
+        with_defaults(async |other: &App| {
+            assert!(shake(app, other.suite.ca_pem(), "localhost", &[]).await.is_err());
+            assert!(shake(other, other.suite.ca_pem(), "localhost", &[]).await.is_ok());
+        })
+        .await;
+    })
     .await;
 }
 
@@ -113,15 +101,12 @@ async fn a_ca_in_a_folder_is_the_same_after_a_restart() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn plain_http_on_the_https_port_harms_nobody() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let mut conn = Conn::plain(app.suite.addresses().https().unwrap()).await;
-            conn.send(&Call::order("a").bytes()).await;
-            let (answer, _) = conn.rest().await;
-            assert!(!answer.starts_with(b"HTTP"));
-            assert_eq!(app.now("orders").received, 0);
-        },
-    )
+    with_defaults(async |app: &App| {
+        let mut conn = Conn::plain(app.suite.addresses().https().unwrap()).await;
+        conn.send(&Call::order("a").bytes()).await;
+        let (answer, _) = conn.rest().await;
+        assert!(!answer.starts_with(b"HTTP"));
+        assert_eq!(app.now("orders").received, 0);
+    })
     .await;
 }

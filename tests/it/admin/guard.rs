@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::support::{Answer, App, Call, Conn, mail_text, with};
+use crate::support::{Answer, App, Call, Conn, mail_text, with, with_defaults};
 
 /// Makes a call whose Host is what a test says, and not the harness's.
 async fn call_as(app: &App, head: &str) -> Answer {
@@ -76,23 +76,20 @@ async fn a_foreign_page_changes_nothing_and_a_rebound_name_reads_only_counts() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_browser_takes_what_came_in_for_nothing_else_than_it_is_said_to_be() {
-    with(
-        |b| b,
-        async |app: &App| {
-            app.mailer().await.post("a@b.test", &mail_text("s", "<script>")).await;
-            let id = app.mails("").await[0]["id"].as_str().unwrap().to_owned();
-            for path in [
-                format!("/_mail/{id}/raw"),
-                format!("/_mail/{id}"),
-                "/_hooks/t".to_owned(),
-                "/_page/main.js".to_owned(),
-                "/nothing".to_owned(),
-            ] {
-                let answer = app.call(Call::get(&path)).await;
-                assert_eq!(answer.header("x-content-type-options"), Some("nosniff"), "{path}");
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        app.mailer().await.post("a@b.test", &mail_text("s", "<script>")).await;
+        let id = app.mails("").await[0]["id"].as_str().unwrap().to_owned();
+        for path in [
+            format!("/_mail/{id}/raw"),
+            format!("/_mail/{id}"),
+            "/_hooks/t".to_owned(),
+            "/_page/main.js".to_owned(),
+            "/nothing".to_owned(),
+        ] {
+            let answer = app.call(Call::get(&path)).await;
+            assert_eq!(answer.header("x-content-type-options"), Some("nosniff"), "{path}");
+        }
+    })
     .await;
 }
 

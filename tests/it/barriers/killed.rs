@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::json;
 
-use crate::support::{App, Call, mail_text, with};
+use crate::support::{App, Call, mail_text, with_defaults};
 
 /// Names what the worker is to send, and to whom.
 const SEND: &str = "ACKDROP_TEST_SEND";
@@ -57,32 +57,26 @@ async fn killed_while_held(app: &App, provider: &str, effect: &str, worker: impl
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_killed_while_its_charge_is_held_leaves_one_charge_and_a_lost_answer() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let charge = |run: u64| Call::charge().key(&format!("k{run}")).bytes();
-            let worker = |run| work(app.http(), &String::from_utf8(charge(run)).unwrap());
-            killed_while_held(app, "stripe", "charge", worker).await;
-            app.admin(Call::new("DELETE", "/_faults")).await;
-            let retry = app.call(Call::charge().key("k1")).await;
-            assert_eq!(retry.header("idempotent-replayed"), Some("true"), "its retry is safe");
-        },
-    )
+    with_defaults(async |app: &App| {
+        let charge = |run: u64| Call::charge().key(&format!("k{run}")).bytes();
+        let worker = |run| work(app.http(), &String::from_utf8(charge(run)).unwrap());
+        killed_while_held(app, "stripe", "charge", worker).await;
+        app.admin(Call::new("DELETE", "/_faults")).await;
+        let retry = app.call(Call::charge().key("k1")).await;
+        assert_eq!(retry.header("idempotent-replayed"), Some("true"), "its retry is safe");
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_killed_while_its_mail_is_held_leaves_one_mail_and_a_lost_answer() {
-    with(
-        |b| b,
-        async |app: &App| {
-            // All at once: a mailer that pipelines what it may, and this sink takes the rest as well.
-            let mail = |run: u64| {
-                let mail_text = mail_text(&format!("{run}@shop.test"), "Thank you.");
-                format!("EHLO a\r\nMAIL FROM:<a@shop.test>\r\nRCPT TO:<b@example.com>\r\nDATA\r\n{mail_text}.\r\n")
-            };
-            killed_while_held(app, "smtp", "message", |run| work(app.smtp(), &mail(run))).await;
-        },
-    )
+    with_defaults(async |app: &App| {
+        // All at once: a mailer that pipelines what it may, and this sink takes the rest as well.
+        let mail = |run: u64| {
+            let mail_text = mail_text(&format!("{run}@shop.test"), "Thank you.");
+            format!("EHLO a\r\nMAIL FROM:<a@shop.test>\r\nRCPT TO:<b@example.com>\r\nDATA\r\n{mail_text}.\r\n")
+        };
+        killed_while_held(app, "smtp", "message", |run| work(app.smtp(), &mail(run))).await;
+    })
     .await;
 }

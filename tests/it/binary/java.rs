@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::limits::start_limited;
 use super::{Served, ackdrop, run};
-use crate::support::{App, Call, Conn, is_installed, with};
+use crate::support::{App, Call, Conn, is_installed, with_defaults};
 
 #[test]
 fn both_of_javas_clients_land_in_the_scope_with_and_without_tls() {
@@ -36,33 +36,30 @@ fn both_of_javas_clients_land_in_the_scope_with_and_without_tls() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_port_gives_its_scope_to_requests_that_name_none_and_outlasts_a_reset() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let open = || Call::post("/_proxy_ports?scope=alice");
-            let port = app.admin(open()).await;
-            app.admin(Call::post("/_reset")).await;
-            assert_eq!(app.admin(open()).await, port);
-            let mut conn = Conn::plain(port["address"].as_str().unwrap().parse().unwrap()).await;
-            for call in [
-                Call::post("http://slack.com/api/a"),
-                Call::post("/hooks/a"),
-                Call::post(&format!("http://{}/hooks/a", app.http())),
-                Call::post("http://slack.com/api/a").in_scope("bob"),
-                Call::post("http://slack.com/api/a").header("proxy-authorization", "Bearer ~bob"),
-            ] {
-                conn.send(&call.bytes()).await;
-                assert_eq!(conn.answer().await.status, 200, "{call:?}");
-            }
-            assert_eq!(
-                ["alice", "bob", "default"].map(|scope| app.of(scope).received),
-                [3, 2, 0]
-            );
-            let mut secure = app.connect_tls(app.suite.addresses().https().unwrap()).await;
-            secure.send(&open().bytes()).await;
-            assert_eq!(secure.answer().await.status, 400);
-        },
-    )
+    with_defaults(async |app: &App| {
+        let open = || Call::post("/_proxy_ports?scope=alice");
+        let port = app.admin(open()).await;
+        app.admin(Call::post("/_reset")).await;
+        assert_eq!(app.admin(open()).await, port);
+        let mut conn = Conn::plain(port["address"].as_str().unwrap().parse().unwrap()).await;
+        for call in [
+            Call::post("http://slack.com/api/a"),
+            Call::post("/hooks/a"),
+            Call::post(&format!("http://{}/hooks/a", app.http())),
+            Call::post("http://slack.com/api/a").in_scope("bob"),
+            Call::post("http://slack.com/api/a").header("proxy-authorization", "Bearer ~bob"),
+        ] {
+            conn.send(&call.bytes()).await;
+            assert_eq!(conn.answer().await.status, 200, "{call:?}");
+        }
+        assert_eq!(
+            ["alice", "bob", "default"].map(|scope| app.of(scope).received),
+            [3, 2, 0]
+        );
+        let mut secure = app.connect_tls(app.suite.addresses().https().unwrap()).await;
+        secure.send(&open().bytes()).await;
+        assert_eq!(secure.answer().await.status, 400);
+    })
     .await;
 }
 

@@ -12,7 +12,7 @@ use tokio::net::TcpListener;
 
 use super::receiver::{hear, say};
 use super::{Receiver, deliver, each};
-use crate::support::{App, Call, with, within};
+use crate::support::{App, Call, with_defaults, within};
 
 type Seen = Arc<Mutex<HashSet<String>>>;
 
@@ -64,69 +64,63 @@ where
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_check_then_insert_receiver_is_caught_and_an_atomic_claim_passes() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let check = move |seen, id: String| async move { check_then_insert(&seen, &id).await };
-            let (receiver, effects) = worker(check).await;
-            let mut tries = 0;
-            while effects.load(Ordering::Relaxed) == tries {
-                assert!(tries < 20, "not caught in {tries} tries");
-                tries += 1;
-                let told = deliver(app, json!({"url": receiver.url, "body": event(tries), "copies": 2})).await;
-                assert_eq!(each(&told, "status"), [200, 200]);
-            }
-            assert_eq!(
-                effects.load(Ordering::Relaxed),
-                tries + 1,
-                "one event was worked for twice"
-            );
+    with_defaults(async |app: &App| {
+        let check = move |seen, id: String| async move { check_then_insert(&seen, &id).await };
+        let (receiver, effects) = worker(check).await;
+        let mut tries = 0;
+        while effects.load(Ordering::Relaxed) == tries {
+            assert!(tries < 20, "not caught in {tries} tries");
+            tries += 1;
+            let told = deliver(app, json!({"url": receiver.url, "body": event(tries), "copies": 2})).await;
+            assert_eq!(each(&told, "status"), [200, 200]);
+        }
+        assert_eq!(
+            effects.load(Ordering::Relaxed),
+            tries + 1,
+            "one event was worked for twice"
+        );
 
-            let own = move |seen, id: String| async move { claim(&seen, &id).await };
-            let (receiver, effects) = worker(own).await;
-            for n in 1..=200 {
-                let told = deliver(app, json!({"url": receiver.url, "body": event(n), "copies": 2})).await;
-                assert_eq!(each(&told, "status"), [200, 200]);
-                assert_eq!(effects.load(Ordering::Relaxed), n);
-            }
-            let counts = app.counts("deliveries").await;
-            let all = 200 + tries as u64;
-            assert_eq!(
-                (counts.received, counts.accepted, counts.answered),
-                (2 * all, 2 * all, 2 * all)
-            );
-            assert_eq!(counts.duplicates, all);
-        },
-    )
+        let own = move |seen, id: String| async move { claim(&seen, &id).await };
+        let (receiver, effects) = worker(own).await;
+        for n in 1..=200 {
+            let told = deliver(app, json!({"url": receiver.url, "body": event(n), "copies": 2})).await;
+            assert_eq!(each(&told, "status"), [200, 200]);
+            assert_eq!(effects.load(Ordering::Relaxed), n);
+        }
+        let counts = app.counts("deliveries").await;
+        let all = 200 + tries as u64;
+        assert_eq!(
+            (counts.received, counts.accepted, counts.answered),
+            (2 * all, 2 * all, 2 * all)
+        );
+        assert_eq!(counts.duplicates, all);
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_are_one_message_and_are_released_when_all_are_connected() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let receiver = Receiver::saying("200 OK").await;
-            let told = deliver(app, json!({"url": receiver.url, "body": event(1), "copies": 50})).await;
-            let heard = receiver.heard();
-            assert_eq!(heard.len(), 50);
-            let first = heard[0].clone();
-            assert!(
-                heard.iter().all(|h| (&h.head, &h.body) == (&first.head, &first.body)),
-                "copies are one message"
-            );
-            assert_eq!(told["summary"]["accepted"], 50);
-            let times = each(&told, "times");
-            let latest = |field: &str| times.iter().map(|t| t[field].as_f64().unwrap()).fold(0.0, f64::max);
-            let earliest = times
-                .iter()
-                .map(|t| t["released"].as_f64().unwrap())
-                .fold(f64::MAX, f64::min);
-            assert!(latest("connected") <= earliest, "{times:?}");
-            let counts = app.counts("deliveries").await;
-            assert_eq!((counts.accepted, counts.duplicates), (50, 49));
-        },
-    )
+    with_defaults(async |app: &App| {
+        let receiver = Receiver::saying("200 OK").await;
+        let told = deliver(app, json!({"url": receiver.url, "body": event(1), "copies": 50})).await;
+        let heard = receiver.heard();
+        assert_eq!(heard.len(), 50);
+        let first = heard[0].clone();
+        assert!(
+            heard.iter().all(|h| (&h.head, &h.body) == (&first.head, &first.body)),
+            "copies are one message"
+        );
+        assert_eq!(told["summary"]["accepted"], 50);
+        let times = each(&told, "times");
+        let latest = |field: &str| times.iter().map(|t| t[field].as_f64().unwrap()).fold(0.0, f64::max);
+        let earliest = times
+            .iter()
+            .map(|t| t["released"].as_f64().unwrap())
+            .fold(f64::MAX, f64::min);
+        assert!(latest("connected") <= earliest, "{times:?}");
+        let counts = app.counts("deliveries").await;
+        assert_eq!((counts.accepted, counts.duplicates), (50, 49));
+    })
     .await;
 }
 
@@ -142,31 +136,28 @@ fn narrow() -> TcpListener {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_sent_while_a_connection_is_missing() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let listener = narrow();
-            let url = format!("http://{}/", listener.local_addr().unwrap());
-            let mut conn = app.connect().await;
-            let asked = json!({"url": url, "body": event(1), "copies": 4});
-            conn.send(&Call::post("/_deliver").json(&asked).bytes()).await;
-            // All four have tried before the first is accepted. Otherwise the queue could have room for each in turn.
-            tokio::time::sleep(Duration::from_millis(200)).await;
-            let mut streams = Vec::new();
-            for n in 0..4 {
-                streams.push(within("a connection", listener.accept()).await.unwrap().0);
-                if n == 1 {
-                    // Nothing comes for a while: that is what is looked at, and only a pause can show it.
-                    tokio::time::sleep(Duration::from_millis(200)).await;
-                    assert!(streams.iter().all(|stream| stream.try_read(&mut [0]).is_err()));
-                }
+    with_defaults(async |app: &App| {
+        let listener = narrow();
+        let url = format!("http://{}/", listener.local_addr().unwrap());
+        let mut conn = app.connect().await;
+        let asked = json!({"url": url, "body": event(1), "copies": 4});
+        conn.send(&Call::post("/_deliver").json(&asked).bytes()).await;
+        // All four have tried before the first is accepted. Otherwise the queue could have room for each in turn.
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        let mut streams = Vec::new();
+        for n in 0..4 {
+            streams.push(within("a connection", listener.accept()).await.unwrap().0);
+            if n == 1 {
+                // Nothing comes for a while: that is what is looked at, and only a pause can show it.
+                tokio::time::sleep(Duration::from_millis(200)).await;
+                assert!(streams.iter().all(|stream| stream.try_read(&mut [0]).is_err()));
             }
-            for mut stream in streams {
-                assert!(within("a request", hear(&mut stream)).await.is_some());
-                tokio::spawn(say(stream, "200 OK"));
-            }
-            assert_eq!(conn.answer().await.json()["summary"]["accepted"], 4);
-        },
-    )
+        }
+        for mut stream in streams {
+            assert!(within("a request", hear(&mut stream)).await.is_some());
+            tokio::spawn(say(stream, "200 OK"));
+        }
+        assert_eq!(conn.answer().await.json()["summary"]["accepted"], 4);
+    })
     .await;
 }

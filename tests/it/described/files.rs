@@ -5,7 +5,7 @@ use std::time::Duration;
 use ackdrop::Suite;
 use serde_json::{Value, json};
 
-use crate::support::{App, Call, with};
+use crate::support::{App, Call, with, with_defaults};
 
 fn mail(key: &str, to: &str) -> Call {
     let mail = json!({"from": "a@example.com", "to": to, "subject": "s", "text": "t"});
@@ -14,43 +14,40 @@ fn mail(key: &str, to: &str) -> Call {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn resends_key_sends_one_mail_a_day() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let first = app.call(mail("k", "b@example.com")).await;
-            assert_eq!(first.status, 200, "{first:?}");
-            let again = app.call(mail("k", "b@example.com")).await;
-            assert_eq!((again.status, again.json()), (200, first.json()));
-            let refused = |name: &str| (409, Value::from(name));
-            let other = app.call(mail("k", "c@example.com")).await;
-            assert_eq!(
-                (other.status, other.json()["name"].clone()),
-                refused("invalid_idempotent_request")
-            );
+    with_defaults(async |app: &App| {
+        let first = app.call(mail("k", "b@example.com")).await;
+        assert_eq!(first.status, 200, "{first:?}");
+        let again = app.call(mail("k", "b@example.com")).await;
+        assert_eq!((again.status, again.json()), (200, first.json()));
+        let refused = |name: &str| (409, Value::from(name));
+        let other = app.call(mail("k", "c@example.com")).await;
+        assert_eq!(
+            (other.status, other.json()["name"].clone()),
+            refused("invalid_idempotent_request")
+        );
 
-            app.fault(json!({"provider": "resend", "mode": "hold-before-commit", "key": "held", "on": 1}))
-                .await;
-            let mut conn = app.connect().await;
-            conn.send(&mail("held", "b@example.com").bytes()).await;
-            let held = app.until_held(1).await;
-            let busy = app.call(mail("held", "b@example.com")).await;
-            assert_eq!(
-                (busy.status, busy.json()["name"].clone()),
-                refused("concurrent_idempotent_requests")
-            );
-            app.release(&held[0], json!({})).await;
-            assert_eq!(conn.answer().await.status, 200);
+        app.fault(json!({"provider": "resend", "mode": "hold-before-commit", "key": "held", "on": 1}))
+            .await;
+        let mut conn = app.connect().await;
+        conn.send(&mail("held", "b@example.com").bytes()).await;
+        let held = app.until_held(1).await;
+        let busy = app.call(mail("held", "b@example.com")).await;
+        assert_eq!(
+            (busy.status, busy.json()["name"].clone()),
+            refused("concurrent_idempotent_requests")
+        );
+        app.release(&held[0], json!({})).await;
+        assert_eq!(conn.answer().await.status, 200);
 
-            app.suite.advance(None, Duration::from_secs(24 * 3600)).unwrap();
-            let later = app.call(mail("k", "b@example.com")).await;
-            assert_ne!(later.json(), first.json());
-            // Another key is another mail.
-            app.call(mail("l", "b@example.com")).await;
-            let counts = app.counts("resend").await;
-            assert_eq!((counts.accepted, counts.replayed, counts.refused), (4, 1, 2));
-            assert_eq!(app.effects("email"), 4);
-        },
-    )
+        app.suite.advance(None, Duration::from_secs(24 * 3600)).unwrap();
+        let later = app.call(mail("k", "b@example.com")).await;
+        assert_ne!(later.json(), first.json());
+        // Another key is another mail.
+        app.call(mail("l", "b@example.com")).await;
+        let counts = app.counts("resend").await;
+        assert_eq!((counts.accepted, counts.replayed, counts.refused), (4, 1, 2));
+        assert_eq!(app.effects("email"), 4);
+    })
     .await;
 }
 
@@ -106,34 +103,31 @@ async fn built_in_providers_answer_at_their_hosts_and_under_their_names() {
             Value::Null,
         ),
     ];
-    with(
-        |b| b,
-        async |app: &App| {
-            for (name, host, path, body, pointer, expected) in &calls {
-                for url in [format!("http://{host}{path}"), format!("/{name}{path}")] {
-                    let answer = app.call(Call::post(&url).json(body)).await;
-                    assert_eq!(answer.status, 200, "{url} {answer:?}");
-                    let json = answer.json();
-                    assert_eq!(json.pointer(pointer).unwrap_or(&Value::Null), expected, "{url} {json}");
-                }
-                let counts = app.counts(name).await;
-                assert_eq!((counts.accepted, counts.duplicates), (2, 1), "{name}");
+    with_defaults(async |app: &App| {
+        for (name, host, path, body, pointer, expected) in &calls {
+            for url in [format!("http://{host}{path}"), format!("/{name}{path}")] {
+                let answer = app.call(Call::post(&url).json(body)).await;
+                assert_eq!(answer.status, 200, "{url} {answer:?}");
+                let json = answer.json();
+                assert_eq!(json.pointer(pointer).unwrap_or(&Value::Null), expected, "{url} {json}");
             }
-            let effects = ["message", "page", "record", "email"].map(|kind| app.effects(kind));
-            assert_eq!(effects, [6, 2, 4, 4]);
-            // What the file does not describe is played like any host.
-            let test = app.call(Call::post("/slack/api/auth.test")).await.json();
-            assert_eq!(test["ok"], json!(true));
-            assert_eq!(
-                app.call(Call::new("DELETE", "/notion/v1/views/1")).await.json(),
-                json!({})
-            );
-            assert_eq!(
-                (app.counts("slack").await.read, app.counts("notion").await.accepted),
-                (1, 3)
-            );
-        },
-    )
+            let counts = app.counts(name).await;
+            assert_eq!((counts.accepted, counts.duplicates), (2, 1), "{name}");
+        }
+        let effects = ["message", "page", "record", "email"].map(|kind| app.effects(kind));
+        assert_eq!(effects, [6, 2, 4, 4]);
+        // What the file does not describe is played like any host.
+        let test = app.call(Call::post("/slack/api/auth.test")).await.json();
+        assert_eq!(test["ok"], json!(true));
+        assert_eq!(
+            app.call(Call::new("DELETE", "/notion/v1/views/1")).await.json(),
+            json!({})
+        );
+        assert_eq!(
+            (app.counts("slack").await.read, app.counts("notion").await.accepted),
+            (1, 3)
+        );
+    })
     .await;
 }
 

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::support::{App, Call, with};
+use crate::support::{App, Call, with_defaults};
 
 /// Sends one mail through each API: Ann writes to b@example.com, with a text and an HTML part.
 fn mails() -> Vec<(&'static str, Call)> {
@@ -71,113 +71,104 @@ async fn newest(app: &App) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_mail_by_any_api_looks_in_the_inbox_as_it_was_sent() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for (sent, (provider, call)) in mails().into_iter().enumerate() {
-                let before = app.counts(provider).await.accepted;
-                let answer = app.call(call).await;
-                assert!(answer.status < 300, "{provider} {answer:?}");
-                assert_eq!(
-                    app.counts(provider).await.accepted,
-                    before + 1,
-                    "{provider} {}",
-                    answer.text()
-                );
-                let mail = newest(app).await;
-                let person = json!({"name": "Ann", "address": "a@example.com"});
-                assert_eq!(mail["from"], json!([person]), "{provider} {mail}");
-                assert_eq!(mail["to"][0]["address"], "b@example.com", "{provider} {mail}");
-                assert_eq!(mail["envelope"]["recipients"], json!(["b@example.com"]), "{provider}");
-                assert_eq!(mail["subject"], "Grüße", "{provider}");
-                assert_eq!(
-                    (&mail["text"], &mail["html"]),
-                    (&json!("t"), &json!("<p>h</p>")),
-                    "{provider}"
-                );
-                assert_eq!(
-                    app.admin(Call::get("/_mail")).await["total"],
-                    json!(sent + 1),
-                    "{provider}"
-                );
-                // The id in the answer finds it.
-                let id = mail["id"].as_str().unwrap();
-                let told = answer.text() + answer.header("x-message-id").unwrap_or_default();
-                assert!(told.contains(id), "{provider}: {id} in {told}");
-            }
-            assert_eq!(app.effects("email"), 7);
-            assert_eq!(app.now("smtp").received, 0);
-        },
-    )
+    with_defaults(async |app: &App| {
+        for (sent, (provider, call)) in mails().into_iter().enumerate() {
+            let before = app.counts(provider).await.accepted;
+            let answer = app.call(call).await;
+            assert!(answer.status < 300, "{provider} {answer:?}");
+            assert_eq!(
+                app.counts(provider).await.accepted,
+                before + 1,
+                "{provider} {}",
+                answer.text()
+            );
+            let mail = newest(app).await;
+            let person = json!({"name": "Ann", "address": "a@example.com"});
+            assert_eq!(mail["from"], json!([person]), "{provider} {mail}");
+            assert_eq!(mail["to"][0]["address"], "b@example.com", "{provider} {mail}");
+            assert_eq!(mail["envelope"]["recipients"], json!(["b@example.com"]), "{provider}");
+            assert_eq!(mail["subject"], "Grüße", "{provider}");
+            assert_eq!(
+                (&mail["text"], &mail["html"]),
+                (&json!("t"), &json!("<p>h</p>")),
+                "{provider}"
+            );
+            assert_eq!(
+                app.admin(Call::get("/_mail")).await["total"],
+                json!(sent + 1),
+                "{provider}"
+            );
+            // The id in the answer finds it.
+            let id = mail["id"].as_str().unwrap();
+            let told = answer.text() + answer.header("x-message-id").unwrap_or_default();
+            assert!(told.contains(id), "{provider}: {id} in {told}");
+        }
+        assert_eq!(app.effects("email"), 7);
+        assert_eq!(app.now("smtp").received, 0);
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_request_can_send_many_mails_or_a_finished_one() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let to = |email: &str, subject: &str| json!({"to": [{"email": email}], "subject": subject});
-            let many = json!({
-                "personalizations": [to("b@example.com", "one"), to("c@example.com", "two")],
-                "from": {"email": "a@example.com"}, "content": [{"type": "text/plain", "value": "t"}],
-            });
-            let send = |mail: &Value| Call::post("http://api.sendgrid.com/v3/mail/send").json(mail);
-            let answer = app.call(send(&many)).await;
-            assert_eq!((answer.status, answer.text().as_str()), (202, ""));
-            assert_eq!(answer.header("x-message-id").unwrap().len(), 22);
-            assert_eq!(
-                (app.effects("email"), &newest(app).await["subject"]),
-                (2, &json!("two"))
-            );
+    with_defaults(async |app: &App| {
+        let to = |email: &str, subject: &str| json!({"to": [{"email": email}], "subject": subject});
+        let many = json!({
+            "personalizations": [to("b@example.com", "one"), to("c@example.com", "two")],
+            "from": {"email": "a@example.com"}, "content": [{"type": "text/plain", "value": "t"}],
+        });
+        let send = |mail: &Value| Call::post("http://api.sendgrid.com/v3/mail/send").json(mail);
+        let answer = app.call(send(&many)).await;
+        assert_eq!((answer.status, answer.text().as_str()), (202, ""));
+        assert_eq!(answer.header("x-message-id").unwrap().len(), 22);
+        assert_eq!(
+            (app.effects("email"), &newest(app).await["subject"]),
+            (2, &json!("two"))
+        );
 
-            let mut sandbox = many.clone();
-            sandbox["mail_settings"] = json!({"sandbox_mode": {"enable": true}});
-            app.call(send(&sandbox)).await;
-            let counts = app.counts("sendgrid").await;
-            assert_eq!((counts.accepted, counts.read, app.effects("email")), (1, 1, 2));
+        let mut sandbox = many.clone();
+        sandbox["mail_settings"] = json!({"sandbox_mode": {"enable": true}});
+        app.call(send(&sandbox)).await;
+        let counts = app.counts("sendgrid").await;
+        assert_eq!((counts.accepted, counts.read, app.effects("email")), (1, 1, 2));
 
-            // From: a@example.com, To: d@example.com, Subject: raw
-            let raw = "RnJvbTogYUBleGFtcGxlLmNvbQpUbzogZEBleGFtcGxlLmNvbQpTdWJqZWN0OiByYXcKCnQ=";
-            let raw = json!({"Content": {"Raw": {"Data": raw}}});
-            let sent = app.call(Call::post("/ses/v2/email/outbound-emails").json(&raw)).await;
-            assert_eq!(sent.status, 200, "{sent:?}");
-            let mail = newest(app).await;
-            assert_eq!((&mail["subject"], &mail["text"]), (&json!("raw"), &json!("t")));
-            assert_eq!(mail["envelope"]["recipients"], json!(["d@example.com"]));
-        },
-    )
+        // From: a@example.com, To: d@example.com, Subject: raw
+        let raw = "RnJvbTogYUBleGFtcGxlLmNvbQpUbzogZEBleGFtcGxlLmNvbQpTdWJqZWN0OiByYXcKCnQ=";
+        let raw = json!({"Content": {"Raw": {"Data": raw}}});
+        let sent = app.call(Call::post("/ses/v2/email/outbound-emails").json(&raw)).await;
+        assert_eq!(sent.status, 200, "{sent:?}");
+        let mail = newest(app).await;
+        assert_eq!((&mail["subject"], &mail["text"]), (&json!("raw"), &json!("t")));
+        assert_eq!(mail["envelope"]["recipients"], json!(["d@example.com"]));
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_answer_makes_two_mails_unless_a_key_prevents_it() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for (provider, call) in mails() {
-                app.call(Call::post("/_reset")).await;
-                app.fault(json!({"mode": "drop-after-commit", "provider": provider, "on": 1}))
-                    .await;
-                let call = if provider == "resend" { call.key("k") } else { call };
-                let mut conn = app.connect().await;
-                conn.send(&call.bytes()).await;
-                assert!(conn.rest().await.0.is_empty(), "{provider}");
-                assert!(app.call(call).await.status < 300, "{provider}");
-                let mails = if provider == "resend" { 1 } else { 2 };
-                let counts = app.counts(provider).await;
-                assert_eq!(
-                    (app.effects("email"), counts.duplicates),
-                    (mails, mails - 1),
-                    "{provider}"
-                );
-                assert_eq!(
-                    app.admin(Call::get("/_mail")).await["total"],
-                    json!(mails),
-                    "{provider}"
-                );
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        for (provider, call) in mails() {
+            app.call(Call::post("/_reset")).await;
+            app.fault(json!({"mode": "drop-after-commit", "provider": provider, "on": 1}))
+                .await;
+            let call = if provider == "resend" { call.key("k") } else { call };
+            let mut conn = app.connect().await;
+            conn.send(&call.bytes()).await;
+            assert!(conn.rest().await.0.is_empty(), "{provider}");
+            assert!(app.call(call).await.status < 300, "{provider}");
+            let mails = if provider == "resend" { 1 } else { 2 };
+            let counts = app.counts(provider).await;
+            assert_eq!(
+                (app.effects("email"), counts.duplicates),
+                (mails, mails - 1),
+                "{provider}"
+            );
+            assert_eq!(
+                app.admin(Call::get("/_mail")).await["total"],
+                json!(mails),
+                "{provider}"
+            );
+        }
+    })
     .await;
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{multipart, post};
 use crate::relay::support::spec;
-use crate::support::{App, Call, Mailer, with};
+use crate::support::{App, Call, Mailer, with, with_defaults};
 
 /// Recipients of a first and a second send, and whether somebody gets the email twice.
 const SENDS: [(&[&str], &[&str], bool); 6] = [
@@ -24,49 +24,43 @@ fn hours(id: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_email_is_a_duplicate_if_any_recipient_has_it() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for (second_id, by) in [("1@x", "message-id"), ("2@x", "content")] {
-                for (first, second, is_repeat) in SENDS {
-                    app.reset().await;
-                    app.email(first, hours("1@x").as_bytes()).await;
-                    app.email(second, hours(second_id).as_bytes()).await;
-                    let smtp = &app.suite.stats().providers["smtp"];
-                    let counted = (smtp.counts.duplicates, smtp.duplicates_by[by]);
-                    assert_eq!(counted, (is_repeat.into(), is_repeat.into()), "{first:?} {second:?}");
-                }
+    with_defaults(async |app: &App| {
+        for (second_id, by) in [("1@x", "message-id"), ("2@x", "content")] {
+            for (first, second, is_repeat) in SENDS {
+                app.reset().await;
+                app.email(first, hours("1@x").as_bytes()).await;
+                app.email(second, hours(second_id).as_bytes()).await;
+                let smtp = &app.suite.stats().providers["smtp"];
+                let counted = (smtp.counts.duplicates, smtp.duplicates_by[by]);
+                assert_eq!(counted, (is_repeat.into(), is_repeat.into()), "{first:?} {second:?}");
             }
-        },
-    )
+        }
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_repeat_leads_to_the_email_that_its_recipient_had() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for (id, recipients) in [
-                ("1@x", ["a@x", "m@x"]),
-                ("2@x", ["y@x", "z@x"]),
-                ("3@x", ["b@x", "m@x"]),
-            ] {
-                app.email(&recipients, hours(id).as_bytes()).await;
-            }
-            let repeats = app.admin(Call::get("/_events?repeats=true")).await;
-            let value = repeats["events"][0]["correlation"]["content"].as_str().unwrap();
-            let same = app.admin(Call::get(&format!("/_events?correlation={value}"))).await;
-            let mut ids: Vec<_> = same["events"]
-                .as_array()
-                .unwrap()
-                .iter()
-                .map(|one| one["key"].as_str())
-                .collect();
-            ids.sort_unstable();
-            assert_eq!(ids, [Some("1@x"), Some("3@x")]);
-        },
-    )
+    with_defaults(async |app: &App| {
+        for (id, recipients) in [
+            ("1@x", ["a@x", "m@x"]),
+            ("2@x", ["y@x", "z@x"]),
+            ("3@x", ["b@x", "m@x"]),
+        ] {
+            app.email(&recipients, hours(id).as_bytes()).await;
+        }
+        let repeats = app.admin(Call::get("/_events?repeats=true")).await;
+        let value = repeats["events"][0]["correlation"]["content"].as_str().unwrap();
+        let same = app.admin(Call::get(&format!("/_events?correlation={value}"))).await;
+        let mut ids: Vec<_> = same["events"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|one| one["key"].as_str())
+            .collect();
+        ids.sort_unstable();
+        assert_eq!(ids, [Some("1@x"), Some("3@x")]);
+    })
     .await;
 }
 
@@ -140,19 +134,16 @@ fn api_sends(to: &[&str], attachment: &str) -> Vec<Call> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn email_apis_judge_by_recipient_and_compare_what_the_inbox_does_not_show() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let other_file = (&["a@x.test"][..], &["a@x.test"][..], "two", false);
-            let cases = SENDS.map(|(first, second, is_repeat)| (first, second, "one", is_repeat));
-            for (first, second, file, is_repeat) in cases.into_iter().chain([other_file]) {
-                for (one, other) in api_sends(first, "one").iter().zip(&api_sends(second, file)) {
-                    let what = format!("{} {first:?} {second:?} {file}", one.path);
-                    assert_eq!(app.is_repeat(None, one, other).await, is_repeat, "{what}");
-                }
+    with_defaults(async |app: &App| {
+        let other_file = (&["a@x.test"][..], &["a@x.test"][..], "two", false);
+        let cases = SENDS.map(|(first, second, is_repeat)| (first, second, "one", is_repeat));
+        for (first, second, file, is_repeat) in cases.into_iter().chain([other_file]) {
+            for (one, other) in api_sends(first, "one").iter().zip(&api_sends(second, file)) {
+                let what = format!("{} {first:?} {second:?} {file}", one.path);
+                assert_eq!(app.is_repeat(None, one, other).await, is_repeat, "{what}");
             }
-        },
-    )
+        }
+    })
     .await;
 }
 
@@ -220,14 +211,11 @@ async fn each_email_of_a_batch_is_judged_by_itself() {
         ("another image", false, sendgrid("a@x", "id1", "QQ=="), sendgrid("a@x", "id2", "Qg==")),
         ("one key for two batches", false, sendgrid("a@x", "i", "").key("k"), sendgrid("b@x", "i", "").key("k")),
     ];
-    with(
-        |b| b,
-        async |app: &App| {
-            for (difference, is_same, first, second) in pairs {
-                assert_eq!(app.is_repeat(None, &first, &second).await, is_same, "{difference}");
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        for (difference, is_same, first, second) in pairs {
+            assert_eq!(app.is_repeat(None, &first, &second).await, is_same, "{difference}");
+        }
+    })
     .await;
 }
 
@@ -253,35 +241,32 @@ fn by_lettre(from: &str, ids: [&str; 2], images: [&[u8]; 2]) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn content_ids_make_no_difference_but_what_they_name_and_the_sender_do() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let (from, images) = ("Ann <ann@shop.test>", [&b"\x89one"[..], b"\x89two"]);
-            for (difference, is_same, second) in [
-                ("the ids", true, by_lettre(from, ["c@2", "d@2"], images)),
-                (
-                    "the sender's domain in capitals",
-                    true,
-                    by_lettre("Ann <ann@SHOP.test>", ["a@1", "b@1"], images),
-                ),
-                (
-                    "the images' places",
-                    false,
-                    by_lettre(from, ["a@1", "b@1"], [images[1], images[0]]),
-                ),
-                (
-                    "the sender",
-                    false,
-                    by_lettre("Bo <bo@shop.test>", ["a@1", "b@1"], images),
-                ),
-            ] {
-                app.reset().await;
-                app.email(&["a@x.test"], &by_lettre(from, ["a@1", "b@1"], images)).await;
-                app.email(&["a@x.test"], &second).await;
-                assert_eq!(app.duplicates(), u64::from(is_same), "{difference}");
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        let (from, images) = ("Ann <ann@shop.test>", [&b"\x89one"[..], b"\x89two"]);
+        for (difference, is_same, second) in [
+            ("the ids", true, by_lettre(from, ["c@2", "d@2"], images)),
+            (
+                "the sender's domain in capitals",
+                true,
+                by_lettre("Ann <ann@SHOP.test>", ["a@1", "b@1"], images),
+            ),
+            (
+                "the images' places",
+                false,
+                by_lettre(from, ["a@1", "b@1"], [images[1], images[0]]),
+            ),
+            (
+                "the sender",
+                false,
+                by_lettre("Bo <bo@shop.test>", ["a@1", "b@1"], images),
+            ),
+        ] {
+            app.reset().await;
+            app.email(&["a@x.test"], &by_lettre(from, ["a@1", "b@1"], images)).await;
+            app.email(&["a@x.test"], &second).await;
+            assert_eq!(app.duplicates(), u64::from(is_same), "{difference}");
+        }
+    })
     .await;
 }
 
@@ -328,16 +313,13 @@ async fn signatures_and_boundaries_inside_an_email_make_no_difference_and_attach
         ),
         ("a name that is also an id", false, file("a.pdf"), file("b.pdf")),
     ];
-    with(
-        |b| b,
-        async |app: &App| {
-            for (difference, is_same, first, second) in pairs {
-                app.reset().await;
-                app.email(&["a@x.test"], &first).await;
-                app.email(&["a@x.test"], &second).await;
-                assert_eq!(app.duplicates(), u64::from(is_same), "{difference}");
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        for (difference, is_same, first, second) in pairs {
+            app.reset().await;
+            app.email(&["a@x.test"], &first).await;
+            app.email(&["a@x.test"], &second).await;
+            assert_eq!(app.duplicates(), u64::from(is_same), "{difference}");
+        }
+    })
     .await;
 }

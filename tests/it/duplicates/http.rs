@@ -5,7 +5,7 @@ use wiremock::ResponseTemplate;
 
 use super::{multipart, post};
 use crate::relay::support::{spec, upstream};
-use crate::support::{App, Call, gzip, with};
+use crate::support::{App, Call, gzip, with, with_defaults};
 
 const JSON: &str = "application/json";
 const FORM: &str = "application/x-www-form-urlencoded";
@@ -111,45 +111,39 @@ async fn what_only_one_provider_knows() {
         ("the body under one key", true, keyed("/slack/api/a", "[1]"), keyed("/slack/api/a", "[2]")),
         ("the endpoint of one key", false, keyed("/slack/api/a", "[1]"), keyed("/slack/api/b", "[1]")),
     ];
-    with(
-        |b| b,
-        async |app: &App| {
-            for (difference, is_same, first, second) in pairs {
-                assert_eq!(app.is_repeat(None, &first, &second).await, is_same, "{difference}");
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        for (difference, is_same, first, second) in pairs {
+            assert_eq!(app.is_repeat(None, &first, &second).await, is_same, "{difference}");
+        }
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_enforced_key_replays_the_same_content_and_refuses_other_digits() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for (path, provider, fields) in [
-                ("/orders", "orders", r#""reference":"r""#),
-                (
-                    "/resend/emails",
-                    "resend",
-                    r#""from":"a@x","to":"b@x","subject":"s","text":"t""#,
-                ),
+    with_defaults(async |app: &App| {
+        for (path, provider, fields) in [
+            ("/orders", "orders", r#""reference":"r""#),
+            (
+                "/resend/emails",
+                "resend",
+                r#""from":"a@x","to":"b@x","subject":"s","text":"t""#,
+            ),
+        ] {
+            for body in [
+                format!(r#"{{{fields},"n":0.1}}"#),
+                format!(r#"{{ "n": 0.10, {fields} }}"#),
+                format!(r#"{{{fields},"n":0.10000000000000000001}}"#),
             ] {
-                for body in [
-                    format!(r#"{{{fields},"n":0.1}}"#),
-                    format!(r#"{{ "n": 0.10, {fields} }}"#),
-                    format!(r#"{{{fields},"n":0.10000000000000000001}}"#),
-                ] {
-                    app.call(post(path, JSON, body).key("k")).await;
-                }
-                let counts = app.counts(provider).await;
-                assert_eq!((counts.accepted, counts.replayed, counts.refused), (1, 1, 1), "{path}");
+                app.call(post(path, JSON, body).key("k")).await;
             }
-            let order = |n: &str| post("/orders", JSON, format!(r#"{{"reference":"s","n":{n}}}"#)).key("l");
-            app.call(order("1")).await;
-            assert_eq!(app.call(order("1.0")).await.status, 422);
-        },
-    )
+            let counts = app.counts(provider).await;
+            assert_eq!((counts.accepted, counts.replayed, counts.refused), (1, 1, 1), "{path}");
+        }
+        let order = |n: &str| post("/orders", JSON, format!(r#"{{"reference":"s","n":{n}}}"#)).key("l");
+        app.call(order("1")).await;
+        assert_eq!(app.call(order("1.0")).await.status, 422);
+    })
     .await;
 }
 
@@ -195,19 +189,16 @@ async fn a_relay_decodes_up_to_the_body_limit_and_compares_bytes_beyond_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_delivery_is_compared_by_its_decoded_content() {
     let receiver = upstream(ResponseTemplate::new(200)).await;
-    with(
-        |b| b,
-        async |app: &App| {
-            for (body, duplicates) in [
-                (json!({"a": 1, "b": 2}), 0),
-                (json!({"b": 2, "a": 1}), 1),
-                (json!({"a": 2}), 1),
-            ] {
-                let delivery = json!({"url": receiver.uri(), "body": body});
-                app.admin(Call::post("/_deliver").json(&delivery)).await;
-                assert_eq!(app.duplicates(), duplicates, "{body}");
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        for (body, duplicates) in [
+            (json!({"a": 1, "b": 2}), 0),
+            (json!({"b": 2, "a": 1}), 1),
+            (json!({"a": 2}), 1),
+        ] {
+            let delivery = json!({"url": receiver.uri(), "body": body});
+            app.admin(Call::post("/_deliver").json(&delivery)).await;
+            assert_eq!(app.duplicates(), duplicates, "{body}");
+        }
+    })
     .await;
 }

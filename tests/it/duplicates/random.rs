@@ -12,7 +12,7 @@ use wiremock::ResponseTemplate;
 
 use super::multipart;
 use crate::relay::support::{spec, upstream};
-use crate::support::{App, Call, gzip, with};
+use crate::support::{App, Call, gzip, with, with_defaults};
 
 const SEEDS: u64 = 60;
 /// The number of times that each content is sent.
@@ -175,31 +175,28 @@ fn encoded_words(rng: &mut Rng, charset: &'static Encoding, text: &str) -> Strin
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_email_repeats_in_any_encoding_and_for_any_split_of_its_recipients() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for seed in 0..SEEDS {
-                let rng = &mut Rng::with_seed(seed);
-                app.reset().await;
-                let email = Email::random(rng);
-                let (mut reached, mut duplicates) = (BTreeSet::new(), 0);
-                for _ in 0..SENDS {
-                    let people: Vec<u8> = (0..rng.usize(1..4)).map(|_| rng.u8(..8)).collect();
-                    let address = |n: &u8| format!("p{n}@{}", pick(rng, &["x.test", "X.Test"]));
-                    let recipients: Vec<_> = people.iter().map(address).collect();
-                    app.email(&recipients, &email.encode(rng)).await;
-                    duplicates += u64::from(people.iter().any(|person| reached.contains(person)));
-                    reached.extend(people);
-                    assert_eq!(app.duplicates(), duplicates, "seed {seed}: {email:?}");
-                }
-                let recipient = format!("p{}@x.test", reached.first().unwrap());
-                for changed in email.changes(rng) {
-                    app.email(&[&recipient], &changed.encode(rng)).await;
-                    assert_eq!(app.duplicates(), duplicates, "seed {seed}: {changed:?}");
-                }
+    with_defaults(async |app: &App| {
+        for seed in 0..SEEDS {
+            let rng = &mut Rng::with_seed(seed);
+            app.reset().await;
+            let email = Email::random(rng);
+            let (mut reached, mut duplicates) = (BTreeSet::new(), 0);
+            for _ in 0..SENDS {
+                let people: Vec<u8> = (0..rng.usize(1..4)).map(|_| rng.u8(..8)).collect();
+                let address = |n: &u8| format!("p{n}@{}", pick(rng, &["x.test", "X.Test"]));
+                let recipients: Vec<_> = people.iter().map(address).collect();
+                app.email(&recipients, &email.encode(rng)).await;
+                duplicates += u64::from(people.iter().any(|person| reached.contains(person)));
+                reached.extend(people);
+                assert_eq!(app.duplicates(), duplicates, "seed {seed}: {email:?}");
             }
-        },
-    )
+            let recipient = format!("p{}@x.test", reached.first().unwrap());
+            for changed in email.changes(rng) {
+                app.email(&[&recipient], &changed.encode(rng)).await;
+                assert_eq!(app.duplicates(), duplicates, "seed {seed}: {changed:?}");
+            }
+        }
+    })
     .await;
 }
 

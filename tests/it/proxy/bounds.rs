@@ -5,36 +5,33 @@ use std::time::Duration;
 use ackdrop::suite::ConnectionLimits;
 
 use super::{STRIPE, ask, opened, plain, secure};
-use crate::support::{App, Call, Conn, End, with, within};
+use crate::support::{App, Call, Conn, End, with, with_defaults, within};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_malformed_target_is_a_400_and_opens_no_tunnel() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for line in [
-                "CONNECT api.stripe.com HTTP/1.1",
-                "CONNECT api.stripe.com: HTTP/1.1",
-                "CONNECT api.stripe.com:0 HTTP/1.1",
-                "CONNECT api.stripe.com:65536 HTTP/1.1",
-                "CONNECT :443 HTTP/1.1",
-                "CONNECT me@api.stripe.com:443 HTTP/1.1",
-                "CONNECT http://api.stripe.com:443/ HTTP/1.1",
-                "CONNECT /v1/charges HTTP/1.1",
-                "CONNECT [::1:443 HTTP/1.1",
-                "GET http://me:secret@api.stripe.com/v1/charges HTTP/1.1",
-                "GET ftp://api.stripe.com/ HTTP/1.1",
-                "CONNECT api.stripe.com:443 HTTP/1.1\r\ncontent-length: 3",
-                "CONNECT api.stripe.com:443 HTTP/1.1\r\ntransfer-encoding: chunked",
-            ] {
-                let mut conn = app.connect().await;
-                conn.send(format!("{line}\r\nhost: x\r\n\r\n").as_bytes()).await;
-                let answer = conn.answer_head().await;
-                assert_eq!(answer.status, 400, "{line}");
-            }
-            assert_eq!(app.suite.stats().total.received, 0);
-        },
-    )
+    with_defaults(async |app: &App| {
+        for line in [
+            "CONNECT api.stripe.com HTTP/1.1",
+            "CONNECT api.stripe.com: HTTP/1.1",
+            "CONNECT api.stripe.com:0 HTTP/1.1",
+            "CONNECT api.stripe.com:65536 HTTP/1.1",
+            "CONNECT :443 HTTP/1.1",
+            "CONNECT me@api.stripe.com:443 HTTP/1.1",
+            "CONNECT http://api.stripe.com:443/ HTTP/1.1",
+            "CONNECT /v1/charges HTTP/1.1",
+            "CONNECT [::1:443 HTTP/1.1",
+            "GET http://me:secret@api.stripe.com/v1/charges HTTP/1.1",
+            "GET ftp://api.stripe.com/ HTTP/1.1",
+            "CONNECT api.stripe.com:443 HTTP/1.1\r\ncontent-length: 3",
+            "CONNECT api.stripe.com:443 HTTP/1.1\r\ntransfer-encoding: chunked",
+        ] {
+            let mut conn = app.connect().await;
+            conn.send(format!("{line}\r\nhost: x\r\n\r\n").as_bytes()).await;
+            let answer = conn.answer_head().await;
+            assert_eq!(answer.status, 400, "{line}");
+        }
+        assert_eq!(app.suite.stats().total.received, 0);
+    })
     .await;
 }
 
@@ -68,25 +65,22 @@ async fn a_client_that_does_not_begin_is_let_go() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn garbage_in_a_tunnel_harms_nobody() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for garbage in [
-                &b"\x16\x03\x01\x00\x05hello"[..],
-                b"\x00\x01\x02\r\n\r\n",
-                b"GET\r\n\r\n",
-            ] {
-                let mut conn = opened(app.connect().await, &ask(STRIPE)).await;
-                conn.send(garbage).await;
-                conn.rest().await;
-            }
-            let mut conn = secure(app).await;
-            conn.send(b"GET / HTTP/1.1\r\nx-long: ").await;
-            let sent = conn.send_lossy(&vec![b'a'; 200_000]).await;
-            assert!(sent.is_err() || conn.answer_head().await.status == 431);
-            assert_eq!(app.suite.stats().total.received, 0);
-        },
-    )
+    with_defaults(async |app: &App| {
+        for garbage in [
+            &b"\x16\x03\x01\x00\x05hello"[..],
+            b"\x00\x01\x02\r\n\r\n",
+            b"GET\r\n\r\n",
+        ] {
+            let mut conn = opened(app.connect().await, &ask(STRIPE)).await;
+            conn.send(garbage).await;
+            conn.rest().await;
+        }
+        let mut conn = secure(app).await;
+        conn.send(b"GET / HTTP/1.1\r\nx-long: ").await;
+        let sent = conn.send_lossy(&vec![b'a'; 200_000]).await;
+        assert!(sent.is_err() || conn.answer_head().await.status == 431);
+        assert_eq!(app.suite.stats().total.received, 0);
+    })
     .await;
 }
 

@@ -5,50 +5,47 @@ use std::sync::Arc;
 use serde_json::json;
 
 use super::{Recorder, allowing, ask};
-use crate::support::{App, Call, with};
+use crate::support::{App, Call, with, with_defaults};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn it_is_a_403_that_names_the_host_and_is_counted() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let mut conn = app.connect().await;
-            for _ in 0..3 {
-                conn.send(&ask("Example.com:443").bytes()).await;
-                let answer = conn.answer().await;
-                assert_eq!(answer.status, 403);
-                let text = answer.json()["error"]["message"].as_str().unwrap().to_owned();
-                assert!(
-                    text.contains("`example.com:443`") && text.contains("--allow-host example.com"),
-                    "{text}"
-                );
-                let (mock, real) = text.split_once("--allow-host").unwrap();
-                assert!(mock.contains("--stand-in") && real.contains("real service"), "{text}");
-            }
-            let login = ("proxy-authorization", "Basic fmFsaWNlOg==");
-            conn.send(
-                &Call::get("http://example.org/v1/charges")
-                    .header(login.0, login.1)
-                    .bytes(),
-            )
-            .await;
-            assert_eq!(conn.answer().await.status, 403, "the connection goes on");
-            let hosts = |stats: &serde_json::Value| stats["refused_hosts"].clone();
-            let stats = app.admin(Call::get("/_stats")).await;
-            assert_eq!(hosts(&stats), json!({"example.com:443": 3, "example.org:80": 1}));
-            assert_eq!(
-                (&stats["unmatched"], &stats["total"]["received"]),
-                (&json!(0), &json!(0))
+    with_defaults(async |app: &App| {
+        let mut conn = app.connect().await;
+        for _ in 0..3 {
+            conn.send(&ask("Example.com:443").bytes()).await;
+            let answer = conn.answer().await;
+            assert_eq!(answer.status, 403);
+            let text = answer.json()["error"]["message"].as_str().unwrap().to_owned();
+            assert!(
+                text.contains("`example.com:443`") && text.contains("--allow-host example.com"),
+                "{text}"
             );
-            let alice = app.admin(Call::get("/_stats?scope=alice")).await;
-            assert_eq!(hosts(&alice), json!({"example.org:80": 1}));
-            app.admin(Call::post("/_reset?scope=alice")).await;
-            assert_eq!(
-                hosts(&app.admin(Call::get("/_stats")).await),
-                json!({"example.com:443": 3})
-            );
-        },
-    )
+            let (mock, real) = text.split_once("--allow-host").unwrap();
+            assert!(mock.contains("--stand-in") && real.contains("real service"), "{text}");
+        }
+        let login = ("proxy-authorization", "Basic fmFsaWNlOg==");
+        conn.send(
+            &Call::get("http://example.org/v1/charges")
+                .header(login.0, login.1)
+                .bytes(),
+        )
+        .await;
+        assert_eq!(conn.answer().await.status, 403, "the connection goes on");
+        let hosts = |stats: &serde_json::Value| stats["refused_hosts"].clone();
+        let stats = app.admin(Call::get("/_stats")).await;
+        assert_eq!(hosts(&stats), json!({"example.com:443": 3, "example.org:80": 1}));
+        assert_eq!(
+            (&stats["unmatched"], &stats["total"]["received"]),
+            (&json!(0), &json!(0))
+        );
+        let alice = app.admin(Call::get("/_stats?scope=alice")).await;
+        assert_eq!(hosts(&alice), json!({"example.org:80": 1}));
+        app.admin(Call::post("/_reset?scope=alice")).await;
+        assert_eq!(
+            hosts(&app.admin(Call::get("/_stats")).await),
+            json!({"example.com:443": 3})
+        );
+    })
     .await;
 }
 

@@ -5,7 +5,7 @@ use wiremock::ResponseTemplate;
 
 use super::{ask, opened};
 use crate::relay::support::{received, spec, upstream};
-use crate::support::{App, Call, Conn, End, with};
+use crate::support::{App, Call, Conn, End, with, with_defaults};
 
 fn call() -> Call {
     Call::post("/v1/things").body("x=1")
@@ -97,27 +97,24 @@ async fn a_scope_is_named_inside_or_at_the_proxy_and_the_path_is_the_upstreams()
 async fn a_relay_is_seen_while_it_runs_and_another_port_is_another_host() {
     let server = upstream(ResponseTemplate::new(200)).await;
     let host = server.address().to_string();
-    with(
-        |b| b,
-        async |app: &App| {
-            let asked = async |target: &str| {
-                let mut conn = app.connect().await;
-                conn.send(&ask(target).bytes()).await;
-                conn.answer_head().await.status
-            };
-            assert_eq!(asked(&host).await, 403);
-            app.suite.relays().start(spec("pay", &server.uri(), "")).await.unwrap();
-            assert_eq!(asked(&host).await, 200);
-            assert_eq!((asked("127.0.0.1:1").await, asked("127.0.0.1:443").await), (403, 403));
-            let mut open = opened(app.connect().await, &ask(&host)).await;
-            open.send(&call().bytes()).await;
-            assert_eq!(open.answer().await.status, 200);
-            app.suite.relays().stop("pay").await.unwrap();
-            assert_eq!(asked(&host).await, 403);
-            assert_eq!(open.rest().await.0, b"", "a relay's connections end with it");
-            assert_eq!(received(&server).await, 1);
-        },
-    )
+    with_defaults(async |app: &App| {
+        let asked = async |target: &str| {
+            let mut conn = app.connect().await;
+            conn.send(&ask(target).bytes()).await;
+            conn.answer_head().await.status
+        };
+        assert_eq!(asked(&host).await, 403);
+        app.suite.relays().start(spec("pay", &server.uri(), "")).await.unwrap();
+        assert_eq!(asked(&host).await, 200);
+        assert_eq!((asked("127.0.0.1:1").await, asked("127.0.0.1:443").await), (403, 403));
+        let mut open = opened(app.connect().await, &ask(&host)).await;
+        open.send(&call().bytes()).await;
+        assert_eq!(open.answer().await.status, 200);
+        app.suite.relays().stop("pay").await.unwrap();
+        assert_eq!(asked(&host).await, 403);
+        assert_eq!(open.rest().await.0, b"", "a relay's connections end with it");
+        assert_eq!(received(&server).await, 1);
+    })
     .await;
 }
 

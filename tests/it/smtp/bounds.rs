@@ -5,47 +5,41 @@ use std::time::Duration;
 use ackdrop::suite::ConnectionLimits;
 use serde_json::json;
 
-use crate::support::{App, Call, Conn, End, Mailer, mail_text, reply_codes, with, within};
+use crate::support::{App, Call, Conn, End, Mailer, mail_text, reply_codes, with, with_defaults, within};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_line_that_is_too_long_is_a_500_and_the_next_is_read() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let mut mailer = app.mailer().await;
-            let longest = format!("NOOP {}", "x".repeat(4096 - 7));
-            mailer.expect(&longest, "250").await;
-            mailer.expect(&format!("{longest}x"), "500 5.5.6").await;
-            mailer.expect(&"x".repeat(1 << 20), "500 5.5.6").await;
-            mailer.expect("AUTH PLAIN", "334").await;
-            mailer.expect(&"A".repeat(20_000), "500").await;
-            assert!(
-                mailer.post("a@b.test", "x\r\n").await.starts_with("250"),
-                "the session goes on"
-            );
-        },
-    )
+    with_defaults(async |app: &App| {
+        let mut mailer = app.mailer().await;
+        let longest = format!("NOOP {}", "x".repeat(4096 - 7));
+        mailer.expect(&longest, "250").await;
+        mailer.expect(&format!("{longest}x"), "500 5.5.6").await;
+        mailer.expect(&"x".repeat(1 << 20), "500 5.5.6").await;
+        mailer.expect("AUTH PLAIN", "334").await;
+        mailer.expect(&"A".repeat(20_000), "500").await;
+        assert!(
+            mailer.post("a@b.test", "x\r\n").await.starts_with("250"),
+            "the session goes on"
+        );
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn too_many_wrong_commands_end_the_session() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let mut mailer = app.mailer().await;
-            mailer.expect("MAIL FROM:<a@b.test>", "250").await;
-            mailer.conn.send("WIBBLE\r\n".repeat(1000).as_bytes()).await;
-            let (replies, end) = mailer.rest().await;
-            let reply_codes = reply_codes(&replies);
-            assert_eq!(
-                (reply_codes.len(), reply_codes.last(), end),
-                (20, Some(&"421"), End::Orderly)
-            );
-            let counts = app.counts("smtp").await;
-            assert_eq!((counts.incomplete, counts.answered), (1, 1));
-        },
-    )
+    with_defaults(async |app: &App| {
+        let mut mailer = app.mailer().await;
+        mailer.expect("MAIL FROM:<a@b.test>", "250").await;
+        mailer.conn.send("WIBBLE\r\n".repeat(1000).as_bytes()).await;
+        let (replies, end) = mailer.rest().await;
+        let reply_codes = reply_codes(&replies);
+        assert_eq!(
+            (reply_codes.len(), reply_codes.last(), end),
+            (20, Some(&"421"), End::Orderly)
+        );
+        let counts = app.counts("smtp").await;
+        assert_eq!((counts.incomplete, counts.answered), (1, 1));
+    })
     .await;
 }
 
@@ -169,22 +163,19 @@ async fn a_mail_over_its_size_is_552_when_it_has_all_come() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_recipient_past_a_thousand_is_452_and_the_mail_goes_to_the_others() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let mut mailer = app.mailer().await;
-            mailer.expect("MAIL FROM:<a@b.test>", "250").await;
-            let all: String = (0..1001).map(|n| format!("RCPT TO:<r{n}@b.test>\r\n")).collect();
-            mailer.conn.send(all.as_bytes()).await;
-            for n in 0..1001 {
-                mailer.expect("", if n < 1000 { "250" } else { "452 4.5.3" }).await;
-            }
-            mailer.expect("DATA", "354").await;
-            mailer.send_content("x\r\n").await;
-            mailer.expect("", "250").await;
-            assert_eq!((app.effects("message"), app.effects("recipient")), (1, 1000));
-        },
-    )
+    with_defaults(async |app: &App| {
+        let mut mailer = app.mailer().await;
+        mailer.expect("MAIL FROM:<a@b.test>", "250").await;
+        let all: String = (0..1001).map(|n| format!("RCPT TO:<r{n}@b.test>\r\n")).collect();
+        mailer.conn.send(all.as_bytes()).await;
+        for n in 0..1001 {
+            mailer.expect("", if n < 1000 { "250" } else { "452 4.5.3" }).await;
+        }
+        mailer.expect("DATA", "354").await;
+        mailer.send_content("x\r\n").await;
+        mailer.expect("", "250").await;
+        assert_eq!((app.effects("message"), app.effects("recipient")), (1, 1000));
+    })
     .await;
 }
 

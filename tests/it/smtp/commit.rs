@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::support::{App, Call, End, MailTransport, Mailer, mail_text, reply_codes, starttls, with};
+use crate::support::{App, Call, End, MailTransport, Mailer, mail_text, reply_codes, starttls, with, with_defaults};
 
 /// Writes a whole mail and more behind it; with `unread`, more than the server ever reads.
 fn with_more(content: &str, unread: bool) -> String {
@@ -100,130 +100,130 @@ async fn a_cut_lets_exactly_so_many_bytes_of_the_reply_through() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_retry_after_a_lost_answer_is_a_second_mail_and_a_duplicate() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let lost = [
-                json!({"mode": "drop-after-commit", "on": 1}),
-                json!({"mode": "drop-after-commit", "how": "reset", "on": 1}),
-                json!({"mode": "drop-after-commit", "how": "hang", "on": 1}),
-                json!({"mode": "drop-after-commit", "how": "truncate", "bytes": 9, "on": 1}),
-                json!({"mode": "error-after-commit", "on": 1}),
-                json!({"mode": "hold-after-commit", "on": 1}),
-            ];
-            for (i, rule) in (0u64..).zip(lost) {
-                app.fault(rule.clone()).await;
-                let content = mail_text(&format!("mail-{i}"), "Thank you.");
-                let mut first = app.mailer().await;
-                first.open(&format!("{i}@example.com")).await;
-                first.send_content(&content).await;
-                app.until("the commit", |app| app.now("smtp").accepted == 2 * i + 1)
-                    .await;
-                let reply = app.post(&format!("{i}@example.com"), &content).await;
-                assert!(reply.starts_with("250"), "{rule}: {reply}");
-                let counts = app.counts("smtp").await;
-                assert_eq!((counts.accepted, counts.duplicates), (2 * i + 2, i + 1), "{rule}");
-                assert_eq!(app.mails(&format!("?message-id=mail-{i}")).await.len(), 2);
-                drop(first);
-            }
-            app.settled().await;
+    with_defaults(async |app: &App| {
+        let lost = [
+            json!({"mode": "drop-after-commit", "on": 1}),
+            json!({"mode": "drop-after-commit", "how": "reset", "on": 1}),
+            json!({"mode": "drop-after-commit", "how": "hang", "on": 1}),
+            json!({"mode": "drop-after-commit", "how": "truncate", "bytes": 9, "on": 1}),
+            json!({"mode": "error-after-commit", "on": 1}),
+            json!({"mode": "hold-after-commit", "on": 1}),
+        ];
+        for (i, rule) in (0u64..).zip(lost) {
+            app.fault(rule.clone()).await;
+            let content = mail_text(&format!("mail-{i}"), "Thank you.");
+            let mut first = app.mailer().await;
+            first.open(&format!("{i}@example.com")).await;
+            first.send_content(&content).await;
+            app.until("the commit", |app| app.now("smtp").accepted == 2 * i + 1)
+                .await;
+            let reply = app.post(&format!("{i}@example.com"), &content).await;
+            assert!(reply.starts_with("250"), "{rule}: {reply}");
             let counts = app.counts("smtp").await;
-            assert_eq!(
-                (counts.answered, counts.withheld, counts.lost),
-                (6, 5, 1),
-                "the held one's client left"
-            );
-            assert_eq!(app.suite.stats().providers["smtp"].duplicates_by["message-id"], 6);
-        },
-    )
+            assert_eq!((counts.accepted, counts.duplicates), (2 * i + 2, i + 1), "{rule}");
+            assert_eq!(app.mails(&format!("?message-id=mail-{i}")).await.len(), 2);
+            drop(first);
+        }
+        app.settled().await;
+        let counts = app.counts("smtp").await;
+        assert_eq!(
+            (counts.answered, counts.withheld, counts.lost),
+            (6, 5, 1),
+            "the held one's client left"
+        );
+        assert_eq!(app.suite.stats().providers["smtp"].duplicates_by["message-id"], 6);
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_retry_after_a_failure_before_the_commit_is_the_only_mail() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for (i, how) in (1u64..).zip(["close", "reset", "hang"]) {
-                app.fault(json!({"mode": "fail-before-commit", "how": how, "step": "dot", "on": 1}))
-                    .await;
-                let content = mail_text(&format!("mail-{i}"), "Thank you.");
-                let mut first = app.mailer().await;
-                first.open("ann@example.com").await;
-                first.send_content(&content).await;
-                app.until("the failure", |app| app.now("smtp").failed == i).await;
-                assert!(app.post("ann@example.com", &content).await.starts_with("250"));
-                assert_eq!(app.mails(&format!("?message-id=mail-{i}")).await.len(), 1, "{how}");
-                let counts = app.counts("smtp").await;
-                assert_eq!((counts.accepted, counts.failed, counts.withheld), (i, i, i), "{how}");
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        for (i, how) in (1u64..).zip(["close", "reset", "hang"]) {
+            app.fault(json!({"mode": "fail-before-commit", "how": how, "step": "dot", "on": 1}))
+                .await;
+            let content = mail_text(&format!("mail-{i}"), "Thank you.");
+            let mut first = app.mailer().await;
+            first.open("ann@example.com").await;
+            first.send_content(&content).await;
+            app.until("the failure", |app| app.now("smtp").failed == i).await;
+            assert!(app.post("ann@example.com", &content).await.starts_with("250"));
+            assert_eq!(app.mails(&format!("?message-id=mail-{i}")).await.len(), 1, "{how}");
+            let counts = app.counts("smtp").await;
+            assert_eq!((counts.accepted, counts.failed, counts.withheld), (i, i, i), "{how}");
+        }
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_error_after_the_commit_is_a_451_and_the_session_goes_on() {
-    with(
-        |b| b,
-        async |app: &App| {
-            app.fault(json!({"provider": "smtp", "mode": "error-after-commit", "on": 1})).await;
-            app.fault(json!({"provider": "smtp", "mode": "error-after-commit", "status": 554, "code": "5.3.0", "on": 2})).await;
-            app.fault(json!({"provider": "smtp", "mode": "error-after-commit", "status": 421, "body": "Over\nand out", "on": 3})).await;
-            let mut mailer = app.mailer().await;
-            let content = mail_text("same@shop.test", "x");
-            assert!(mailer.post("a@b.test", &content).await.starts_with("451 4."));
-            let second = mailer.post("a@b.test", &content).await;
-            assert!(second.starts_with("554 "), "{second}");
-            let third = mailer.post("a@b.test", &content).await;
-            assert_eq!(third, "421-Over\n421 and out");
-            assert_eq!(mailer.rest().await, (String::new(), End::Orderly), "a 421 ends the session");
-            let counts = app.counts("smtp").await;
-            assert_eq!((counts.accepted, counts.withheld, counts.answered, counts.duplicates), (3, 3, 0, 2));
-            assert_eq!(app.effects("message"), 3);
-        },
-    )
+    with_defaults(async |app: &App| {
+        app.fault(json!({"provider": "smtp", "mode": "error-after-commit", "on": 1}))
+            .await;
+        app.fault(json!({"provider": "smtp", "mode": "error-after-commit", "status": 554, "code": "5.3.0", "on": 2}))
+            .await;
+        app.fault(
+            json!({"provider": "smtp", "mode": "error-after-commit", "status": 421, "body": "Over\nand out", "on": 3}),
+        )
+        .await;
+        let mut mailer = app.mailer().await;
+        let content = mail_text("same@shop.test", "x");
+        assert!(mailer.post("a@b.test", &content).await.starts_with("451 4."));
+        let second = mailer.post("a@b.test", &content).await;
+        assert!(second.starts_with("554 "), "{second}");
+        let third = mailer.post("a@b.test", &content).await;
+        assert_eq!(third, "421-Over\n421 and out");
+        assert_eq!(
+            mailer.rest().await,
+            (String::new(), End::Orderly),
+            "a 421 ends the session"
+        );
+        let counts = app.counts("smtp").await;
+        assert_eq!(
+            (counts.accepted, counts.withheld, counts.answered, counts.duplicates),
+            (3, 3, 0, 2)
+        );
+        assert_eq!(app.effects("message"), 3);
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_same_content_under_a_new_message_id_is_a_duplicate_too() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let by = |app: &App| app.suite.stats().providers["smtp"].duplicates_by.clone();
-            app.post("a@b.test", &mail_text("1@shop.test", "x")).await;
-            assert_eq!((by(app)["message-id"], by(app)["content"]), (0, 0));
-            app.post("a@b.test", &mail_text("2@shop.test", "x")).await;
-            assert_eq!(
-                (by(app)["message-id"], by(app)["content"]),
-                (0, 1),
-                "a workflow's retry"
-            );
-            app.post("a@b.test", &mail_text("2@shop.test", "x")).await;
-            assert_eq!(
-                (by(app)["message-id"], by(app)["content"]),
-                (1, 1),
-                "a transport's retry"
-            );
-            app.post("other@b.test", &mail_text("3@shop.test", "x")).await;
-            app.post("a@b.test", &mail_text("4@shop.test", "y")).await;
-            assert_eq!(
-                app.counts("smtp").await.duplicates,
-                2,
-                "other recipients and other words are no duplicate"
-            );
-            for _ in 0..2 {
-                app.post("a@b.test", "Subject: none\r\n\r\nno Message-ID\r\n").await;
-            }
-            assert_eq!(app.counts("smtp").await.duplicates, 3);
-            assert_eq!(
-                (by(app)["message-id"], by(app)["content"]),
-                (1, 2),
-                "the two ways add up to the duplicates"
-            );
-        },
-    )
+    with_defaults(async |app: &App| {
+        let by = |app: &App| app.suite.stats().providers["smtp"].duplicates_by.clone();
+        app.post("a@b.test", &mail_text("1@shop.test", "x")).await;
+        assert_eq!((by(app)["message-id"], by(app)["content"]), (0, 0));
+        app.post("a@b.test", &mail_text("2@shop.test", "x")).await;
+        assert_eq!(
+            (by(app)["message-id"], by(app)["content"]),
+            (0, 1),
+            "a workflow's retry"
+        );
+        app.post("a@b.test", &mail_text("2@shop.test", "x")).await;
+        assert_eq!(
+            (by(app)["message-id"], by(app)["content"]),
+            (1, 1),
+            "a transport's retry"
+        );
+        app.post("other@b.test", &mail_text("3@shop.test", "x")).await;
+        app.post("a@b.test", &mail_text("4@shop.test", "y")).await;
+        assert_eq!(
+            app.counts("smtp").await.duplicates,
+            2,
+            "other recipients and other words are no duplicate"
+        );
+        for _ in 0..2 {
+            app.post("a@b.test", "Subject: none\r\n\r\nno Message-ID\r\n").await;
+        }
+        assert_eq!(app.counts("smtp").await.duplicates, 3);
+        assert_eq!(
+            (by(app)["message-id"], by(app)["content"]),
+            (1, 2),
+            "the two ways add up to the duplicates"
+        );
+    })
     .await;
 }
 
@@ -266,54 +266,48 @@ async fn a_hang_is_silent_until_the_cap() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hang_is_let_go_by_a_reset_and_by_a_stop() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let mut mailer = hung(app).await;
-            app.admin(Call::post("/_reset")).await;
-            assert_eq!(mailer.rest().await, (String::new(), End::Orderly));
-            assert_eq!((app.counts("smtp").await.received, app.mails("").await.len()), (0, 0));
-            // The harness stops the suite with this one still hanging, and it must end in time.
-            std::mem::forget(hung(app).await);
-        },
-    )
+    with_defaults(async |app: &App| {
+        let mut mailer = hung(app).await;
+        app.admin(Call::post("/_reset")).await;
+        assert_eq!(mailer.rest().await, (String::new(), End::Orderly));
+        assert_eq!((app.counts("smtp").await.received, app.mails("").await.len()), (0, 0));
+        // The harness stops the suite with this one still hanging, and it must end in time.
+        std::mem::forget(hung(app).await);
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fault_hits_one_of_two_mails_on_a_connection() {
-    with(
-        |b| b,
-        async |app: &App| {
-            app.fault(json!({"mode": "error-after-commit", "recipient": "*@two.test"}))
-                .await;
-            app.fault(json!({"mode": "drop-after-commit", "subject": "Rec*", "key": "four", "how": "reset"}))
-                .await;
-            let mut mailer = app.mailer().await;
-            assert!(
-                mailer
-                    .post("x@one.test", &mail_text("one", "1"))
-                    .await
-                    .starts_with("250")
-            );
-            assert!(
-                mailer
-                    .post("x@two.test", &mail_text("two", "2"))
-                    .await
-                    .starts_with("451")
-            );
-            assert!(
-                mailer
-                    .post("x@one.test", &mail_text("three", "3"))
-                    .await
-                    .starts_with("250")
-            );
-            mailer.open("x@one.test").await;
-            mailer.send_content(&mail_text("four", "4")).await;
-            assert_eq!(mailer.rest().await, (String::new(), End::Reset));
-            let counts = app.counts("smtp").await;
-            assert_eq!((counts.accepted, counts.answered, counts.withheld), (4, 2, 2));
-        },
-    )
+    with_defaults(async |app: &App| {
+        app.fault(json!({"mode": "error-after-commit", "recipient": "*@two.test"}))
+            .await;
+        app.fault(json!({"mode": "drop-after-commit", "subject": "Rec*", "key": "four", "how": "reset"}))
+            .await;
+        let mut mailer = app.mailer().await;
+        assert!(
+            mailer
+                .post("x@one.test", &mail_text("one", "1"))
+                .await
+                .starts_with("250")
+        );
+        assert!(
+            mailer
+                .post("x@two.test", &mail_text("two", "2"))
+                .await
+                .starts_with("451")
+        );
+        assert!(
+            mailer
+                .post("x@one.test", &mail_text("three", "3"))
+                .await
+                .starts_with("250")
+        );
+        mailer.open("x@one.test").await;
+        mailer.send_content(&mail_text("four", "4")).await;
+        assert_eq!(mailer.rest().await, (String::new(), End::Reset));
+        let counts = app.counts("smtp").await;
+        assert_eq!((counts.accepted, counts.answered, counts.withheld), (4, 2, 2));
+    })
     .await;
 }

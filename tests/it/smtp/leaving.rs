@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::support::{App, Conn, MailTransport, Mailer, mail_text, starttls, with};
+use crate::support::{App, Conn, MailTransport, Mailer, mail_text, starttls, with, with_defaults};
 
 /// Where a client leaves, and what it has sent by then.
 const BEFORE_THE_DOT: [(&str, &str); 5] = [
@@ -113,33 +113,30 @@ async fn a_command_that_ends_a_mail_before_its_dot_makes_it_incomplete_and_answe
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_mail_line_begins_an_attempt_and_one_that_cannot_be_read_none() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let mut mailer = app.connect_smtp(MailTransport::Smtp).await;
-            mailer.expect("", "220").await;
-            mailer.expect("MAIL FROM:<early@b.test>", "503").await;
-            mailer.expect("EHLO client.test", "250").await;
-            mailer.expect("MAIL FROM:<broken", "501").await;
-            assert_eq!(app.now("smtp").received, 0);
-            mailer.expect("MAIL FROM:<one@b.test>", "250").await;
-            mailer.expect("RCPT TO:<c@d.test>", "250").await;
-            mailer.expect("MAIL FROM:<two@b.test>", "250").await;
-            mailer.expect("DATA", "554").await;
-            mailer.expect("MAIL FROM:<three@b.test>", "250").await;
-            mailer
-                .expect("MAIL FROM:<huge@b.test> SIZE=99999999999999999999999", "552")
-                .await;
-            mailer.expect("RCPT TO:<c@d.test>", "503").await;
-            assert!(mailer.post("c@d.test", "x\r\n").await.starts_with("250"));
-            let counts = app.counts("smtp").await;
-            assert_eq!(
-                (counts.received, counts.incomplete, counts.refused, counts.accepted),
-                (5, 2, 2, 1)
-            );
-            assert_eq!((counts.answered, app.effects("recipient")), (5, 1));
-        },
-    )
+    with_defaults(async |app: &App| {
+        let mut mailer = app.connect_smtp(MailTransport::Smtp).await;
+        mailer.expect("", "220").await;
+        mailer.expect("MAIL FROM:<early@b.test>", "503").await;
+        mailer.expect("EHLO client.test", "250").await;
+        mailer.expect("MAIL FROM:<broken", "501").await;
+        assert_eq!(app.now("smtp").received, 0);
+        mailer.expect("MAIL FROM:<one@b.test>", "250").await;
+        mailer.expect("RCPT TO:<c@d.test>", "250").await;
+        mailer.expect("MAIL FROM:<two@b.test>", "250").await;
+        mailer.expect("DATA", "554").await;
+        mailer.expect("MAIL FROM:<three@b.test>", "250").await;
+        mailer
+            .expect("MAIL FROM:<huge@b.test> SIZE=99999999999999999999999", "552")
+            .await;
+        mailer.expect("RCPT TO:<c@d.test>", "503").await;
+        assert!(mailer.post("c@d.test", "x\r\n").await.starts_with("250"));
+        let counts = app.counts("smtp").await;
+        assert_eq!(
+            (counts.received, counts.incomplete, counts.refused, counts.accepted),
+            (5, 2, 2, 1)
+        );
+        assert_eq!((counts.answered, app.effects("recipient")), (5, 1));
+    })
     .await;
 }
 
@@ -206,61 +203,55 @@ async fn during_a_delay_or_a_hold_it_is_lost_and_the_provider_did_what_it_did() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_end_that_is_said_to_a_client_that_has_left_is_lost() {
-    with(
-        |b| b,
-        async |app: &App| {
-            app.fault(json!({"mode": "delay", "delay": "150ms", "step": "mail"}))
-                .await;
-            for (n, end) in (1u64..).zip(["RSET", "QUIT", "EHLO x", "DATA"]) {
-                let mut mailer = app.mailer().await;
-                mailer.send(&format!("MAIL FROM:<a@b.test>\r\n{end}")).await;
-                app.until("the delay", |app| {
-                    app.entries().iter().filter(|e| !e.fired.is_empty()).count() as u64 == n
-                })
-                .await;
-                mailer.conn.half_close().await;
-                app.settled().await;
-                let counts = app.counts("smtp").await;
-                assert_eq!((counts.received, counts.lost, counts.answered), (n, n, 0), "{end}");
-                assert_eq!(mailer.rest().await.0, "", "it gets no byte more");
-            }
+    with_defaults(async |app: &App| {
+        app.fault(json!({"mode": "delay", "delay": "150ms", "step": "mail"}))
+            .await;
+        for (n, end) in (1u64..).zip(["RSET", "QUIT", "EHLO x", "DATA"]) {
+            let mut mailer = app.mailer().await;
+            mailer.send(&format!("MAIL FROM:<a@b.test>\r\n{end}")).await;
+            app.until("the delay", |app| {
+                app.entries().iter().filter(|e| !e.fired.is_empty()).count() as u64 == n
+            })
+            .await;
+            mailer.conn.half_close().await;
+            app.settled().await;
             let counts = app.counts("smtp").await;
-            assert_eq!((counts.incomplete, counts.refused), (3, 1));
-        },
-    )
+            assert_eq!((counts.received, counts.lost, counts.answered), (n, n, 0), "{end}");
+            assert_eq!(mailer.rest().await.0, "", "it gets no byte more");
+        }
+        let counts = app.counts("smtp").await;
+        assert_eq!((counts.incomplete, counts.refused), (3, 1));
+    })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn with_a_reply_nobody_reads_the_whole_mail_is_carried_out() {
-    with(
-        |b| b,
-        async |app: &App| {
-            for abrupt in [false, true] {
-                app.suite.reset(None);
-                let conn = if abrupt {
-                    Conn::abrupt(app.smtp()).await
-                } else {
-                    Conn::plain(app.smtp()).await
-                };
-                let mut mailer = Mailer { conn };
-                mailer.expect("", "220").await;
-                mailer.expect("EHLO x", "250").await;
-                mailer.open("ann@example.com").await;
-                app.fault(json!({"provider": "smtp", "mode": "delay", "at": "after", "delay": "50ms"}))
-                    .await;
-                mailer.send_content(&mail_text("last@shop.test", "x")).await;
-                app.until("the commit", |app| app.now("smtp").accepted == 1).await;
-                drop(mailer);
-                app.settled().await;
-                let counts = app.counts("smtp").await;
-                assert_eq!(
-                    (counts.accepted, counts.lost, app.mails("").await.len()),
-                    (1, 1, 1),
-                    "abrupt={abrupt}"
-                );
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        for abrupt in [false, true] {
+            app.suite.reset(None);
+            let conn = if abrupt {
+                Conn::abrupt(app.smtp()).await
+            } else {
+                Conn::plain(app.smtp()).await
+            };
+            let mut mailer = Mailer { conn };
+            mailer.expect("", "220").await;
+            mailer.expect("EHLO x", "250").await;
+            mailer.open("ann@example.com").await;
+            app.fault(json!({"provider": "smtp", "mode": "delay", "at": "after", "delay": "50ms"}))
+                .await;
+            mailer.send_content(&mail_text("last@shop.test", "x")).await;
+            app.until("the commit", |app| app.now("smtp").accepted == 1).await;
+            drop(mailer);
+            app.settled().await;
+            let counts = app.counts("smtp").await;
+            assert_eq!(
+                (counts.accepted, counts.lost, app.mails("").await.len()),
+                (1, 1, 1),
+                "abrupt={abrupt}"
+            );
+        }
+    })
     .await;
 }

@@ -10,54 +10,51 @@ use std::collections::HashMap;
 
 use serde_json::{Value, json};
 
-use crate::support::{App, Call, with};
+use crate::support::{App, Call, with_defaults};
 
 const RECORDED: &str = include_str!("recorded.txt");
 
 #[tokio::test]
 async fn answers_are_those_of_the_recording() {
     let (mut rows, mut wrong) = (0, Vec::new());
-    with(
-        |b| b,
-        async |app: &App| {
-            for section in RECORDED.split("\n\n") {
-                let today = time::OffsetDateTime::now_utc();
-                let today = json!({"month": u8::from(today.month()), "year": today.year()});
-                let (mut names, mut request, mut answer) =
-                    (HashMap::from([("today".to_owned(), today)]), String::new(), Value::Null);
-                for line in section.lines().filter(|line| !line.starts_with('#')) {
-                    rows += 1;
-                    let line = filled(line, &names);
-                    if let Some(row) = line.strip_prefix("    ") {
-                        let (place, wanted) = row.split_once(' ').expect("a place and its value");
-                        let found = at(&answer, place);
-                        let right = match (&found, wanted) {
-                            (found, "-") => found.is_none(),
-                            (None, _) => false,
-                            (Some(found), wanted) => {
-                                let wanted = serde_json::from_str(wanted).unwrap_or_else(|e| panic!("{row}: {e}"));
-                                holds(found, &wanted)
-                            }
-                        };
-                        if !right {
-                            let found = found.map_or("nothing".to_owned(), |found| found.to_string());
-                            wrong.push(format!("{request}\n    {row}\n    is {found}"));
+    with_defaults(async |app: &App| {
+        for section in RECORDED.split("\n\n") {
+            let today = time::OffsetDateTime::now_utc();
+            let today = json!({"month": u8::from(today.month()), "year": today.year()});
+            let (mut names, mut request, mut answer) =
+                (HashMap::from([("today".to_owned(), today)]), String::new(), Value::Null);
+            for line in section.lines().filter(|line| !line.starts_with('#')) {
+                rows += 1;
+                let line = filled(line, &names);
+                if let Some(row) = line.strip_prefix("    ") {
+                    let (place, wanted) = row.split_once(' ').expect("a place and its value");
+                    let found = at(&answer, place);
+                    let right = match (&found, wanted) {
+                        (found, "-") => found.is_none(),
+                        (None, _) => false,
+                        (Some(found), wanted) => {
+                            let wanted = serde_json::from_str(wanted).unwrap_or_else(|e| panic!("{row}: {e}"));
+                            holds(found, &wanted)
                         }
-                        continue;
+                    };
+                    if !right {
+                        let found = found.map_or("nothing".to_owned(), |found| found.to_string());
+                        wrong.push(format!("{request}\n    {row}\n    is {found}"));
                     }
-                    let (name, problem);
-                    (name, problem, answer) = ask(app, &line).await;
-                    if let Some(problem) = problem {
-                        wrong.push(format!("{line}\n    {problem}"));
-                    }
-                    if let Some(name) = name {
-                        names.insert(name, answer.clone());
-                    }
-                    request = line;
+                    continue;
                 }
+                let (name, problem);
+                (name, problem, answer) = ask(app, &line).await;
+                if let Some(problem) = problem {
+                    wrong.push(format!("{line}\n    {problem}"));
+                }
+                if let Some(name) = name {
+                    names.insert(name, answer.clone());
+                }
+                request = line;
             }
-        },
-    )
+        }
+    })
     .await;
     assert!(rows > 500, "only {rows} rows were read");
     assert!(wrong.is_empty(), "{} of {rows}:\n{}", wrong.len(), wrong.join("\n"));
@@ -65,21 +62,18 @@ async fn answers_are_those_of_the_recording() {
 
 #[tokio::test]
 async fn a_browser_sends_its_publishable_key_in_the_form() {
-    with(
-        |b| b,
-        async |app: &App| {
-            let token = "card[number]=4242424242424242&card[exp_month]=12&card[exp_year]=2040";
-            for (path, form, status) in [
-                ("/v1/tokens", format!("key=pk_test_1&{token}"), 200),
-                ("/v1/tokens", token.to_owned(), 401),
-                ("/v1/tokens", format!("key=sk_test_1&{token}"), 401),
-                ("/v1/customers", "key=pk_test_1".to_owned(), 401),
-            ] {
-                let answer = app.call(Call::post(path).form(&form)).await;
-                assert_eq!(answer.status, status, "{path} {form}: {}", answer.text());
-            }
-        },
-    )
+    with_defaults(async |app: &App| {
+        let token = "card[number]=4242424242424242&card[exp_month]=12&card[exp_year]=2040";
+        for (path, form, status) in [
+            ("/v1/tokens", format!("key=pk_test_1&{token}"), 200),
+            ("/v1/tokens", token.to_owned(), 401),
+            ("/v1/tokens", format!("key=sk_test_1&{token}"), 401),
+            ("/v1/customers", "key=pk_test_1".to_owned(), 401),
+        ] {
+            let answer = app.call(Call::post(path).form(&form)).await;
+            assert_eq!(answer.status, status, "{path} {form}: {}", answer.text());
+        }
+    })
     .await;
 }
 

@@ -6,7 +6,7 @@ use proptest::test_runner::{Config, TestRunner};
 use serde_json::{Value, json};
 
 use super::get;
-use crate::support::{Answer, App, Call, with};
+use crate::support::{Answer, App, Call, with_defaults};
 
 /// One wish of a client.
 #[derive(Clone, Debug)]
@@ -264,7 +264,7 @@ fn no_sequence_gives_back_more_than_was_taken_or_counts_a_key_twice() {
         ..Config::default()
     });
     let played = runner.run(&wishes(), |wishes| {
-        runtime.block_on(with(|b| b, async |app: &App| play(app, &wishes).await));
+        runtime.block_on(with_defaults(async |app: &App| play(app, &wishes).await));
         Ok(())
     });
     played.unwrap_or_else(|e| panic!("{e}"));

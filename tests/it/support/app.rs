@@ -39,6 +39,11 @@ pub(crate) async fn with(build: impl FnOnce(Builder) -> Builder, test: impl Asyn
     assert!(app.suite.stop().await, "everything ended when the suite stopped");
 }
 
+/// Does the same with the default settings.
+pub(crate) async fn with_defaults(test: impl AsyncFnOnce(&App)) {
+    with(|builder| builder, test).await;
+}
+
 impl App {
     pub(crate) fn http(&self) -> SocketAddr {
         self.suite.addresses().http().unwrap()

@@ -6,7 +6,7 @@ mod http;
 mod programs;
 mod smtp;
 
-pub(crate) use app::{App, with, within};
+pub(crate) use app::{App, with, with_defaults, within};
 pub(crate) use conn::{Conn, End, Leave};
 pub(crate) use http::{Answer, Call, gzip};
 pub(crate) use programs::{is_installed, signal, skip};

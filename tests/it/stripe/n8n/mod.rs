@@ -7,7 +7,7 @@ mod operations;
 
 use serde_json::{Value, json};
 
-use crate::support::{Answer, App, Call, Conn, with};
+use crate::support::{Answer, App, Call, Conn, with_defaults};
 
 const RECORDED: &str = include_str!("requests.http");
 
@@ -20,14 +20,11 @@ struct Shop<'a> {
 /// Runs a test against both listeners, each in a suite of its own.
 async fn replayed(test: impl AsyncFn(&Shop<'_>)) {
     for secure in [false, true] {
-        with(
-            |b| b,
-            async |app: &App| {
-                let shop = Shop { app, secure };
-                shop.stock().await;
-                test(&shop).await;
-            },
-        )
+        with_defaults(async |app: &App| {
+            let shop = Shop { app, secure };
+            shop.stock().await;
+            test(&shop).await;
+        })
         .await;
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{get, made};
-use crate::support::{App, Call, with};
+use crate::support::{App, Call, with, with_defaults};
 
 const GOOD: &str = "url=http://localhost:3000/hook&enabled_events[]=charge.succeeded";
 
@@ -13,47 +13,44 @@ fn call(method: &str, id: &str) -> Call {
 
 #[tokio::test]
 async fn an_endpoint_shows_its_secret_once_and_is_changed_listed_and_deleted() {
-    with(
-        |b| b,
-        async |app| {
-            let form = format!("{GOOD}&description=d&metadata[a]=1&api_version=2026-08-26.dahlia");
-            let create = Call::stripe("/v1/webhook_endpoints", &form).key("k");
-            let first = app.call(create.clone()).await;
-            assert_eq!(app.call(create).await.body, first.body, "a replay shows the secret too");
-            let fresh = first.json();
-            let secret = fresh["secret"].as_str().unwrap();
-            assert!(secret.starts_with("whsec_") && secret.len() == 38, "{secret}");
-            let id = fresh["id"].as_str().unwrap();
-            let mut shown = made(app, call("GET", id)).await;
-            assert_eq!(
-                shown,
-                json!({"id": id, "object": "webhook_endpoint", "api_version": "2026-08-26.dahlia", "application": null,
-                    "created": fresh["created"], "description": "d", "enabled_events": ["charge.succeeded"],
-                    "livemode": false, "metadata": {"a": "1"}, "status": "enabled", "url": "http://localhost:3000/hook"})
-            );
-            assert_eq!(made(app, get("/v1/webhook_endpoints")).await["data"], json!([shown]));
-            let update = "disabled=true&enabled_events[]=*&url=http://n8n:5678/x&metadata[a]=&description=";
-            let updated = made(app, Call::stripe(&format!("/v1/webhook_endpoints/{id}"), update)).await;
-            for (name, value) in [
-                ("status", json!("disabled")),
-                ("enabled_events", json!(["*"])),
-                ("url", json!("http://n8n:5678/x")),
-                ("metadata", json!({})),
-                ("description", Value::Null),
-            ] {
-                shown[name] = value;
-            }
-            assert_eq!(updated, shown);
-            assert_eq!(
-                made(app, call("DELETE", id)).await,
-                json!({"id": id, "object": "webhook_endpoint", "deleted": true})
-            );
-            let gone = app.call(call("GET", id)).await;
-            let error = &gone.json()["error"];
-            assert_eq!((gone.status, &error["code"]), (404, &json!("resource_missing")));
-            assert_eq!(error["message"], format!("No such webhook endpoint: '{id}'"));
-        },
-    )
+    with_defaults(async |app| {
+        let form = format!("{GOOD}&description=d&metadata[a]=1&api_version=2026-08-26.dahlia");
+        let create = Call::stripe("/v1/webhook_endpoints", &form).key("k");
+        let first = app.call(create.clone()).await;
+        assert_eq!(app.call(create).await.body, first.body, "a replay shows the secret too");
+        let fresh = first.json();
+        let secret = fresh["secret"].as_str().unwrap();
+        assert!(secret.starts_with("whsec_") && secret.len() == 38, "{secret}");
+        let id = fresh["id"].as_str().unwrap();
+        let mut shown = made(app, call("GET", id)).await;
+        assert_eq!(
+            shown,
+            json!({"id": id, "object": "webhook_endpoint", "api_version": "2026-08-26.dahlia", "application": null,
+                "created": fresh["created"], "description": "d", "enabled_events": ["charge.succeeded"],
+                "livemode": false, "metadata": {"a": "1"}, "status": "enabled", "url": "http://localhost:3000/hook"})
+        );
+        assert_eq!(made(app, get("/v1/webhook_endpoints")).await["data"], json!([shown]));
+        let update = "disabled=true&enabled_events[]=*&url=http://n8n:5678/x&metadata[a]=&description=";
+        let updated = made(app, Call::stripe(&format!("/v1/webhook_endpoints/{id}"), update)).await;
+        for (name, value) in [
+            ("status", json!("disabled")),
+            ("enabled_events", json!(["*"])),
+            ("url", json!("http://n8n:5678/x")),
+            ("metadata", json!({})),
+            ("description", Value::Null),
+        ] {
+            shown[name] = value;
+        }
+        assert_eq!(updated, shown);
+        assert_eq!(
+            made(app, call("DELETE", id)).await,
+            json!({"id": id, "object": "webhook_endpoint", "deleted": true})
+        );
+        let gone = app.call(call("GET", id)).await;
+        let error = &gone.json()["error"];
+        assert_eq!((gone.status, &error["code"]), (404, &json!("resource_missing")));
+        assert_eq!(error["message"], format!("No such webhook endpoint: '{id}'"));
+    })
     .await;
 }
 
@@ -127,20 +124,17 @@ async fn what_is_no_endpoint_is_refused_in_stripes_shape() {
 
 #[tokio::test]
 async fn an_account_has_sixteen_at_most() {
-    with(
-        |b| b,
-        async |app| {
-            for _ in 0..16 {
-                made(app, Call::stripe("/v1/webhook_endpoints", GOOD)).await;
-            }
-            let (status, _, words) = refused(app, GOOD).await;
-            assert!(status == 400 && words.contains("maximum of 16"), "{words}");
-            made(
-                app,
-                Call::stripe("/v1/webhook_endpoints", GOOD).header("stripe-account", "acct_1"),
-            )
-            .await;
-        },
-    )
+    with_defaults(async |app| {
+        for _ in 0..16 {
+            made(app, Call::stripe("/v1/webhook_endpoints", GOOD)).await;
+        }
+        let (status, _, words) = refused(app, GOOD).await;
+        assert!(status == 400 && words.contains("maximum of 16"), "{words}");
+        made(
+            app,
+            Call::stripe("/v1/webhook_endpoints", GOOD).header("stripe-account", "acct_1"),
+        )
+        .await;
+    })
     .await;
 }
