@@ -1,67 +1,56 @@
 //! ackdrop: provider test doubles that commit, count every side effect, and lose the response exactly where a test says so.
 //!
-//! `docs/architecture.md` explains the names in this code, the steps of an attempt, and the invariants. Read it first.
+//! [`Suite`] runs the server inside your process. The module [`suite`] has its builder and the types that both need.
 //!
-//! Start at [`Suite`], which `serve`, `demo` and every test use. Then read [`attempt`]: every request goes through its pipeline.
-//! This is the map, in reading order. A module may import only from modules further down; a test checks that:
-//!
-//! - [`cli`]: the commands and their output.
-//! - [`config`]: flags, environment variables and the configuration file, read into one validated value.
-//! - [`suite`]: the builder, the running suite, its addresses, its shutdown.
-//! - [`server`]: the suite's HTTP and SMTP listeners, and the choice of the provider that gets a request.
-//! - [`admin`]: the admin API under `/_`, one file per resource.
-//! - [`page`]: the page at `/`, which uses the admin API alone.
-//! - [`n8n`]: drills and repairs n8n workflow files, in a temporary n8n.
-//! - [`drill`]: runs a workflow again and again, and loses one answer at a time.
-//! - [`expect`]: expectations over counts: their grammar, the wait until they hold, the evidence.
-//! - [`mocks`]: the providers. They know nothing of each other, of faults, of sockets or of counts.
-//! - [`relay`]: the same faults and counts in front of real services.
-//! - [`net`]: client connections: accept, TLS, HTTP/1.1, SMTP, and connections that end exactly as a fault demands.
-//! - [`attempt`]: the pipeline: identify, ask the rules, reserve the key, commit, ask the rules again, answer.
-//! - [`deliver`]: outgoing requests: allowed addresses, signatures, and the attempts in the ledger.
-//! - [`faults`]: fault rules: parsing, matching, decisions. No I/O, one lock.
-//! - [`idempotency`]: the reservation and the record of a key.
-//! - `fingerprint`: the hashes by which duplicates are found.
-//! - `mime`: headers, parts and charsets of emails and multipart bodies.
-//! - [`store`]: all state, and `transact`, which changes it for an attempt.
-//! - [`ledger`]: outcomes, fates, counts, the journal, the removal of secrets.
-//! - [`client`]: a client for the admin API.
-//! - `firewall`: keeps started processes from connecting to web and mail ports.
-//! - `input`: the one reader of users' files and standard input.
-//! - `replace`: the one writer of users' files.
-//! - `blocking`: slow work and long waits for locks, beside the runtime's other tasks.
-//! - `terminal`: users' text made safe to print.
-//! - `text`: the words of a name, and UUIDs.
-//! - `compression`: compressed HTTP bodies.
-//! - [`duration`]: durations as users write them.
+//! The other modules are internals. They stay public, because released items are never removed, but only
+//! `RUSTDOCFLAGS='--cfg internal_docs' cargo doc` shows them. `docs/architecture.md` explains each of them. Read it before you change the code.
 
+// `#[doc(hidden)]` without a condition would turn off `missing_docs`, and cargo-semver-checks would take it for a removal.
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod admin;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod attempt;
 mod blocking;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod cli;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod client;
 mod compression;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod config;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod deliver;
 mod deprecated;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod drill;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod duration;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod expect;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod faults;
 mod fingerprint;
 mod firewall;
 #[doc(hidden)]
 pub mod fuzzing;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod idempotency;
 mod input;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod ledger;
 mod mime;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod n8n;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod net;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod page;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod relay;
 mod replace;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod server;
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod store;
 pub mod suite;
 mod terminal;
@@ -71,4 +60,5 @@ use deprecated::renamed;
 pub use suite::Suite;
 
 #[path = "../mocks/mod.rs"]
+#[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod mocks;

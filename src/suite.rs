@@ -11,24 +11,29 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::admin::{self, AdminContext, StatsReport};
-use crate::attempt::HoldRegistry;
+use crate::admin::{self, AdminContext};
 use crate::deliver::CertificateError;
-use crate::expect::{self, ExpectOptions, ExpectReport};
+use crate::expect;
 use crate::faults::{self, ProviderCatalog};
-use crate::ledger::Ledger;
 use crate::net::tls::TlsError;
-use crate::relay::{self, RelayRegistry};
+use crate::relay;
 use crate::server::PortInUse;
-use crate::store::{NoRoom, Scope};
 
 pub use addresses::Addresses;
 pub use builder::Builder;
 pub use stripe_webhook::StripeWebhook;
 
+pub use crate::admin::StatsReport;
+pub use crate::attempt::{HoldRegistry, ProviderSettings};
+pub use crate::expect::{ExpectError, ExpectOptions, ExpectReport, ExpectationResult};
+pub use crate::faults::RuleSource;
+pub use crate::ledger::{Counts, Entry, Fate, JournalLimits, Ledger, Outcome, ProviderCounts};
+pub use crate::mocks::MockSettings;
 pub use crate::net::{AllowedOrigin, ConnectionLimits, ListenAddress};
+pub use crate::relay::{RelayRegistry, RelaySpec};
 pub use crate::server::smtp::{AuthMechanism, SmtpSettings};
 pub use crate::server::{AllowedHost, DirectConnector, HostConnector, ListenerKind};
+pub use crate::store::{NoRoom, Scope};
 
 crate::renamed! {
     use Kind = ListenerKind;
@@ -188,7 +193,7 @@ impl Suite {
         &self,
         texts: &[impl AsRef<str>],
         options: &ExpectOptions,
-    ) -> Result<ExpectReport, expect::ExpectError> {
+    ) -> Result<ExpectReport, ExpectError> {
         expect::expect(&admin::sources(&self.admin, texts), texts, options).await
     }
 
