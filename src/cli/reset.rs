@@ -12,7 +12,7 @@ use super::{CommandError, CommandOutcome, Console};
 /// environment start again.
 #[derive(Debug, clap::Args)]
 pub struct Reset {
-    /// Keep these: `endpoints`, the receivers of webhooks, such as n8n's Stripe Trigger
+    /// What to keep, so that a receiver of webhooks such as n8n's Stripe Trigger stays registered
     #[arg(long, value_name = "WHAT", value_parser = ["endpoints"])]
     keep: Option<String>,
     #[command(flatten)]

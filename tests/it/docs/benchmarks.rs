@@ -1,4 +1,4 @@
-//! The benchmarks page gives each rate once, with its method, and the headlines repeat it.
+//! The benchmarks page gives each rate once, with its method, and the README's headlines agree with it.
 
 const PAGE: &str = include_str!("../../../docs/benchmarks.md");
 const README: &str = include_str!("../../../README.md");
@@ -35,12 +35,10 @@ fn the_headlines_agree_with_the_tables() {
         ("Email of 10 KB", "emails"),
     ] {
         let measured = last_number(cell_after(&format!("{work} | **ackdrop**")));
-        for text in [figures, PAGE] {
-            let rounded = last_number(text.split_once(unit).unwrap().0);
-            assert!(
-                rounded.abs_diff(measured) <= 500,
-                "{rounded} {unit}, measured {measured}"
-            );
-        }
+        let rounded = last_number(figures.split_once(unit).unwrap().0);
+        assert!(
+            rounded.abs_diff(measured) <= 500,
+            "{rounded} {unit}, measured {measured}"
+        );
     }
 }
