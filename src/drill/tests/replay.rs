@@ -19,6 +19,7 @@ use crate::drill::outcome::DrillOutcome;
 use crate::drill::plan::Plan;
 use crate::drill::report;
 use crate::drill::runner::preparation::{assumptions, complete_baseline};
+use crate::drill::scenario::{SCENARIOS, ScenarioName};
 use crate::drill::target::{CommandTarget, Target};
 use crate::drill::verdict::{Baseline, ScenarioResult};
 
@@ -94,9 +95,7 @@ pub(crate) fn replay(
     for result in scenarios.results {
         outcome.add(judged(result));
     }
-    // A recording may be without the extended scenarios.
     outcome.later_in_baseline = scenarios.later_in_baseline;
-    outcome.pending.retain(|name| !name.is_extended());
     for name in outcome.pending.clone() {
         outcome.skip(name, None);
     }
@@ -164,14 +163,20 @@ pub(crate) fn describe(report: &Value) -> String {
 fn each_labelled_program_gets_its_verdict_and_its_report() {
     let mut programs = names_in("tests/drill/verdicts/programs", ".py");
     programs.retain(|name| name != "shop");
-    assert!(programs.len() >= 24);
+    programs.push("insert_retried".to_owned());
+    programs.sort();
     let mut all = String::new();
     for name in programs {
         let [recorded] = read_recording::<[RecordedRuns; 1]>(&format!("programs/{name}"));
         let target = CommandTarget::new(vec![name.clone(), "{run}".to_owned()], BTreeMap::new(), None);
         let outcome = replay(&options_for(Arc::new(target)), recorded);
         // A program's docstring begins with its verdict.
-        let program = std::fs::read_to_string(repository(&format!("tests/drill/verdicts/programs/{name}.py"))).unwrap();
+        let paths = ["tests/drill/verdicts/programs", "tests/drill/replay"]
+            .map(|folder| repository(&format!("{folder}/{name}.py")));
+        let program = paths
+            .iter()
+            .find_map(|path| std::fs::read_to_string(path).ok())
+            .unwrap();
         let label = program
             .trim_start_matches('"')
             .split(':')
@@ -182,4 +187,35 @@ fn each_labelled_program_gets_its_verdict_and_its_report() {
         write!(all, "\n# {name}\n{}", describe(&report::json(&outcome))).unwrap();
     }
     assert_snapshot("program-reports", &all);
+}
+
+#[test]
+fn each_scenario_has_a_recording() {
+    let mut recorded = Vec::new();
+    for folder in ["programs", "workflows"] {
+        for name in names_in(&format!("tests/drill/replay/{folder}"), ".json.gz") {
+            let recording: Value = read_recording(&format!("{folder}/{name}"));
+            for drill in recording.get("drills").unwrap_or(&recording).as_array().unwrap() {
+                let scenarios = &drill["scenarios"];
+                let results = ["results", "warnings"]
+                    .iter()
+                    .filter_map(|list| scenarios[list].as_array());
+                recorded.extend(
+                    results
+                        .flatten()
+                        .map(|one| one["scenario"].as_str().unwrap().parse().unwrap()),
+                );
+                // All runs share this scenario, so it has no run of its own.
+                recorded.extend(scenarios["later_in_baseline"].is_array().then(ScenarioName::days_pass));
+            }
+        }
+    }
+    for scenario in SCENARIOS {
+        let is_recorded = recorded.iter().any(|name: &ScenarioName| name.last() == scenario);
+        assert!(
+            is_recorded,
+            "no recording has {}; add a program, and run tests/drill/replay/record",
+            scenario.name
+        );
+    }
 }
