@@ -38,6 +38,40 @@ pub fn parse(text: &str) -> Result<Duration, &'static str> {
     }
 }
 
+/// Parses the value of a setting. The error repeats it, and gives examples.
+pub(crate) fn parse_setting(text: &str) -> Result<Duration, String> {
+    parse(text.trim()).map_err(|why| format!("`{text}` {why}, like {}", EXAMPLES.join(", ")))
+}
+
+/// Writes a duration as [`parse`] reads it, in days or hours if it is a whole number of those.
+pub(crate) fn text(time: Duration) -> String {
+    match (time.as_secs() / 3600, time.as_millis() % 3_600_000) {
+        (hours @ 1.., 0) if hours % 24 == 0 => format!("{}d", hours / 24),
+        (hours @ 1.., 0) => format!("{hours}h"),
+        _ if time.subsec_millis() == 0 => format!("{}s", time.as_secs()),
+        _ => format!("{}ms", time.as_millis()),
+    }
+}
+
+/// A duration, or an optional one, as text for serde.
+pub(crate) mod as_text {
+    use std::time::Duration;
+
+    use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer};
+
+    pub(crate) fn serialize<T: Copy + Into<Option<Duration>>, S: Serializer>(
+        time: &T,
+        to: S,
+    ) -> Result<S::Ok, S::Error> {
+        (*time).into().map(super::text).serialize(to)
+    }
+
+    pub(crate) fn deserialize<'d, T: From<Duration>, D: Deserializer<'d>>(from: D) -> Result<T, D::Error> {
+        let time = super::parse_setting(&String::deserialize(from)?);
+        time.map(T::from).map_err(serde::de::Error::custom)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -7,25 +7,24 @@ use axum::extract::{Path, State};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, HOST};
-use http::{HeaderMap, Method, StatusCode};
-use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use http::{HeaderMap, StatusCode};
+use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::macros::datetime;
 use tokio::sync::mpsc::unbounded_channel;
 use tokio_util::sync::CancellationToken;
 
 use super::query::AdminQuery;
-use super::{AdminContext, AdminError};
-use crate::client::{SuiteClient, ToolArguments};
+use super::{AdminContext, AdminError, drill_spec};
+use crate::client::SuiteClient;
 use crate::deliver::{DeliveryTarget, SendErrorKind};
 use crate::drill::error::DrillError;
-use crate::drill::options::{ClockAccess, DrillOptions, HOLD_LIMIT, JOBS, QUIET, TIMEOUT, flags};
+use crate::drill::options::{DrillOptions, flags};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::runner;
 use crate::drill::runner::DrillStep;
+use crate::drill::spec::DrillSpec;
 use crate::drill::target::{EventRequest, UrlTarget};
-use crate::duration;
 
 /// The number of drills whose results are kept.
 const KEPT: usize = 20;
@@ -53,38 +52,6 @@ struct StartedDrill {
     /// What is known so far.
     report: Option<DrillOutcome>,
     end: Option<Result<(), DrillError>>,
-}
-
-/// The body of `POST /_drills`.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct DrillRequest {
-    url: String,
-    /// Text, or JSON that is sent as it stands.
-    #[serde(default)]
-    body: Value,
-    method: Option<String>,
-    #[serde(default)]
-    headers: Map<String, Value>,
-    quiet: Option<String>,
-    timeout: Option<String>,
-    #[serde(default)]
-    once: bool,
-    #[serde(default)]
-    only: Vec<String>,
-    #[serde(default)]
-    skip: Vec<String>,
-    #[serde(default)]
-    assume: Vec<String>,
-    hold_limit: Option<String>,
-    jobs: Option<std::num::NonZeroU8>,
-    model_retry: Option<bool>,
-    #[serde(default)]
-    model_tools: Vec<String>,
-    model_arguments: Option<ToolArguments>,
-    redeliver_after: Option<String>,
-    #[serde(default)]
-    advance_clock: bool,
 }
 
 impl DrillRegistry {
@@ -166,12 +133,9 @@ pub(super) async fn start(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, AdminError> {
-    let request: DrillRequest = serde_json::from_slice(&body).map_err(|error| {
-        let example = r#"{"url": "http://localhost:5678/webhook/order", "body": {"order": "{run}"}}"#;
-        AdminError::bad(format!("the body cannot be read: {error}; it looks like {example}"))
-    })?;
+    let spec = drill_spec::read(&body).map_err(AdminError::bad)?;
     let scope = params.scope()?.map(|scope| scope.to_string());
-    let drill = request.drill(&admin, &headers, scope.clone()).await?;
+    let drill = options(spec, &admin, &headers, scope.clone()).await?;
     let id = {
         let mut drills = admin.drills.lock();
         if let Some(running) = drills.kept.iter().find(|drill| drill.end.is_none()) {
@@ -187,7 +151,7 @@ pub(super) async fn start(
         drills.kept.drain(..surplus);
         drills.kept.push(StartedDrill {
             id: id.clone(),
-            url: crate::ledger::secrets::clean(&request.url).into_owned(),
+            url: crate::ledger::secrets::clean(drill.spec.workflow.as_deref().unwrap_or_default()).into_owned(),
             scope,
             stop: drill.stop.clone(),
             estimate: None,
@@ -220,86 +184,46 @@ pub(super) async fn start(
     Ok(super::answer(StatusCode::ACCEPTED, &admin.drills.show(&id)?))
 }
 
-impl DrillRequest {
-    async fn drill(
-        &self,
-        admin: &AdminContext,
-        headers: &HeaderMap,
-        scope: Option<String>,
-    ) -> Result<DrillOptions, AdminError> {
-        let time = |name: &str, given: &Option<String>, default: Duration| match given {
-            None => Ok(default),
-            Some(text) => duration::parse(text)
-                .map_err(|why| AdminError::bad(format!("`{name}` is `{text}` and {why}, as in 6s"))),
-        };
-        let timeout = time("timeout", &self.timeout, TIMEOUT)?;
-        let wrong_url = |status, text: String| AdminError {
-            problems: Some(json!([{"field": "url", "why": text}])),
-            ..super::error(status, text)
-        };
-        let target = DeliveryTarget::parse(&self.url.replace("{run}", "1"))
-            .map_err(|error| wrong_url(StatusCode::BAD_REQUEST, format!("`url` {error}")))?;
-        let sender = admin.http_sender.clone().timeout(timeout);
-        if let Err(error) = sender.resolve(&target).await
-            && error.what == SendErrorKind::Forbidden
-        {
-            let text = format!("nothing was run: {}", error.reason);
-            return Err(wrong_url(StatusCode::FORBIDDEN, text));
-        }
-        let method = self.method.as_deref().unwrap_or("POST");
-        let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        // The caller's name for this suite also leads the caller's terminal here.
-        let host = headers.get(HOST).and_then(|host| host.to_str().ok());
-        let host = host.filter(|host| !matches!(*host, "localhost:8080" | "127.0.0.1:8080"));
-        let flags = flags(host.map(|host| format!("http://{host}")).as_deref(), scope.as_deref());
-        let request = EventRequest {
-            method: Method::from_bytes(method.as_bytes())
-                .map_err(|_| AdminError::bad(format!("`{method}` is no method")))?,
-            url: self.url.clone(),
-            headers: self
-                .headers
-                .iter()
-                .map(|(name, value)| (name.clone(), text(value)))
-                .collect(),
-            body: if self.body.is_null() {
-                String::new()
-            } else {
-                text(&self.body)
-            },
-            sign: None,
-        };
-        let redeliver_after = time("redeliver_after", &self.redeliver_after, Duration::ZERO)?;
-        Ok(DrillOptions {
-            flags,
-            clock: if self.advance_clock {
-                ClockAccess::Granted
-            } else {
-                ClockAccess::Denied
-            },
-            redeliver_after: self.redeliver_after.as_ref().map(|_| redeliver_after),
-            quiet: time("quiet", &self.quiet, QUIET)?,
-            timeout,
-            hold_limit: time("hold_limit", &self.hold_limit, HOLD_LIMIT)?,
-            jobs: self.jobs.map_or(JOBS, |jobs| jobs.get().into()),
-            once: self.once,
-            model_retry: self.model_retry.unwrap_or(true),
-            model_tools: self.model_tools.clone(),
-            model_arguments: self.model_arguments,
-            only: parse_all("only", &self.only)?,
-            skip: parse_all("skip", &self.skip)?,
-            assumptions: parse_all("assume", &self.assume)?,
-            ..DrillOptions::new(
-                own_client(admin, headers, scope)?,
-                Arc::new(UrlTarget::new(request, sender)),
-                admin.pipeline.stop.child_token(),
-            )
-        })
+async fn options(
+    spec: DrillSpec,
+    admin: &AdminContext,
+    headers: &HeaderMap,
+    scope: Option<String>,
+) -> Result<DrillOptions, AdminError> {
+    let wrong_url = |status, text: String| AdminError {
+        problems: Some(json!([{"field": "url", "why": text}])),
+        ..super::error(status, text)
+    };
+    let url = spec.workflow.clone().unwrap_or_default();
+    let target = DeliveryTarget::parse(&url.replace("{run}", "1"))
+        .map_err(|error| wrong_url(StatusCode::BAD_REQUEST, format!("`url` {error}")))?;
+    let sender = admin.http_sender.clone().timeout(spec.timeout);
+    if let Err(error) = sender.resolve(&target).await
+        && error.what == SendErrorKind::Forbidden
+    {
+        let text = format!("nothing was run: {}", error.reason);
+        return Err(wrong_url(StatusCode::FORBIDDEN, text));
     }
-}
-
-fn parse_all<T: std::str::FromStr<Err = String>>(field: &str, texts: &[String]) -> Result<Vec<T>, AdminError> {
-    let parse = |text: &String| text.parse().map_err(|why| AdminError::bad(format!("`{field}`: {why}")));
-    texts.iter().map(parse).collect()
+    let request = EventRequest {
+        method: spec.request.clone(),
+        url,
+        headers: spec.headers().map_err(AdminError::bad)?,
+        // As it stands: a leading `@` names no file here.
+        body: spec.data.clone().unwrap_or_default(),
+        sign: spec.signing_secret().map_err(AdminError::bad)?,
+    };
+    // The caller's name for this suite also leads the caller's terminal here.
+    let host = headers.get(HOST).and_then(|host| host.to_str().ok());
+    let host = host.filter(|host| !matches!(*host, "localhost:8080" | "127.0.0.1:8080"));
+    let flags = flags(host.map(|host| format!("http://{host}")).as_deref(), scope.as_deref());
+    let (client, target) = (
+        own_client(admin, headers, scope)?,
+        Arc::new(UrlTarget::new(request, sender)),
+    );
+    Ok(DrillOptions {
+        flags,
+        ..DrillOptions::new(spec, client, target, admin.pipeline.stop.child_token())
+    })
 }
 
 /// Makes a client for this suite itself, with the token of the caller.

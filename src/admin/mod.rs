@@ -4,6 +4,7 @@ mod about;
 mod access;
 mod clock;
 mod deliver;
+mod drill_spec;
 mod drills;
 mod events;
 mod expect;

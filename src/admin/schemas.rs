@@ -162,6 +162,7 @@ pub(super) const NEW_DRILL: Type = object!("NewDrill" {
     timeout: OptionalOrNull(&DURATION), once: Optional(&Flag), only: Optional(&TEXTS), skip: Optional(&TEXTS),
     assume: Optional(&TEXTS), hold_limit: OptionalOrNull(&DURATION), jobs: OptionalOrNull(&Count),
     model_retry: OptionalOrNull(&Flag), model_tools: Optional(&TEXTS), redeliver_after: OptionalOrNull(&DURATION),
+    sign: OptionalOrNull(&Text), accept: Optional(&TEXTS), fail_on: OptionalOrNull(&Word(|| vec!["lost"])),
     advance_clock: Optional(&Flag), model_arguments: OptionalOrNull(&TOOL_ARGUMENTS),
 });
 const TOOL_ARGUMENTS: Type = Word(|| ToolArguments::NAMES.to_vec());
@@ -193,7 +194,7 @@ pub(super) const DRILL: Type = object!("Drill" {
         cells: List(&object! {
             call: OrNull(&Count), fault: Text, count: OrNull(&Count), counts: List(&Count), note: Text, failed: Flag, unsteady: Flag,
             tried: Flag, again: OrNull(&Text), repeat: Text, verdict: VERDICT, review: Flag, extras: TEXTS,
-            read: OrNull(&Count),
+            read: OrNull(&Count), steps: Text,
         }),
         reasons: List(&object! { call: Count, why: Text, change: Text }),
     }),

@@ -17,6 +17,8 @@ mod workflows;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio_util::sync::CancellationToken;
+
 pub(super) use self::arguments::Drill;
 use self::arguments::Drilled;
 pub(super) use self::fix_arguments::Fix;
@@ -24,11 +26,11 @@ use self::progress::Progress;
 use self::server::{ProcessSetup, UsedServer};
 use super::{CommandError, CommandOutcome, Console};
 use crate::drill::acceptance::AcceptedEntries;
-use crate::drill::options::{ClockAccess, DrillOptions, flags};
+use crate::drill::options::{DrillOptions, flags};
 use crate::drill::outcome::network;
 use crate::drill::runner::run_to_outcome;
 use crate::drill::set::{DrillSet, Subject};
-use crate::drill::target::{Target, WorkerCommands};
+use crate::drill::target::Target;
 use crate::ledger::secrets;
 
 /// The waits of the demo, whose shop is known to be quick.
@@ -52,7 +54,7 @@ impl Drill {
         }
         // If this process is killed, no earlier report must stay in place.
         self.replace_old_reports("the drill was ended before it had a result")?;
-        let accepted = self.accept.read()?;
+        let accepted = self.read_accepted()?;
         let mut progress = Progress::new()?;
         let server = UsedServer::find(self, drilled, console).await?;
         if server.own.is_none() {
@@ -83,7 +85,7 @@ impl Drill {
             .await
             .ok_or_else(early)??;
         let is_url = matches!(drilled, Drilled::Url(_));
-        if let Some(warning) = network::warning(is_url, setup.firewall.as_deref()).filter(|_| !self.demo) {
+        if let Some(warning) = network::warning(is_url, setup.firewall.as_deref()).filter(|_| !self.spec.demo) {
             console.say(&warning);
         }
         let sweep = self.sweeper(drilled, &setup, console)?;
@@ -92,7 +94,6 @@ impl Drill {
             sweep: sweep.clone(),
             stop: stop.clone(),
             accepted: accepted.clone(),
-            may_accept: self.accept.is_given(),
             ..self.options(drilled, server, &setup, target)
         };
         if let Drilled::File(_) = drilled {
@@ -118,45 +119,17 @@ impl Drill {
         setup: &ProcessSetup,
         target: Arc<dyn Target>,
     ) -> DrillOptions {
-        let worker = self.worker_kill.clone().map(|kill| WorkerCommands {
-            kill,
-            start: self.worker_start.clone(),
-        });
-        let mut options = DrillOptions {
+        let mut spec = self.spec.clone();
+        if spec.demo {
+            (spec.quiet, spec.hold_limit) = (spec.quiet.min(DEMO_QUIET), spec.hold_limit.min(DEMO_HOLD_LIMIT));
+        }
+        DrillOptions {
+            owns_server: server.own.is_some(),
             is_private: server.own.is_some() && !matches!(drilled, Drilled::Url(_)),
-            clock: match (&server.own, self.advance_clock) {
-                (Some(_), _) => ClockAccess::Owned,
-                (None, true) => ClockAccess::Granted,
-                (None, false) => ClockAccess::Denied,
-            },
-            redeliver_after: self.redeliver_after,
-            quiet: self.quiet,
-            timeout: self.timeout,
-            hold_limit: self.hold_limit,
-            jobs: self.jobs,
-            once: self.once,
-            model_retry: !self.no_model_retry,
-            model_tools: self.model_tool.clone(),
-            model_arguments: self.model_arguments,
             worker_env: setup.variables.clone(),
             firewall: setup.firewall.clone(),
-            worker,
-            only: self.only.clone(),
-            skip: self.skip.clone(),
-            assumptions: self.assume.clone(),
-            fails_on_lost: self.fail_on.is_some(),
-            flags: flags(self.target.url.as_deref(), self.target.scope.as_deref()) + &self.server_flags(),
-            is_demo: self.demo,
-            ..DrillOptions::new(
-                server.client.clone(),
-                target,
-                tokio_util::sync::CancellationToken::new(),
-            )
-        };
-        if self.demo {
-            options.quiet = self.quiet.min(DEMO_QUIET);
-            options.hold_limit = self.hold_limit.min(DEMO_HOLD_LIMIT);
+            flags: flags(self.target.url.as_deref(), self.target.scope.as_deref()),
+            ..DrillOptions::new(spec, server.client.clone(), target, CancellationToken::new())
         }
-        options
     }
 }

@@ -91,8 +91,7 @@ pub fn size(text: &str) -> Result<u64, String> {
 ///
 /// Fails with a message that says what is allowed.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    crate::duration::parse(text.trim())
-        .map_err(|why| format!("`{text}` {why}, like {}", crate::duration::EXAMPLES.join(", ")))
+    crate::duration::parse_setting(text)
 }
 
 /// Splits a text into its number and its unit.

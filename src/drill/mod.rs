@@ -4,7 +4,7 @@
 //! of `{run}`, so nothing is reset between runs unless the target asks for it. A test checks that the stages import each other
 //! without a cycle.
 //!
-//! - `target`: what is drilled, behind one trait. `options`, `assumption` and `acceptance`: the user's settings.
+//! - `target`: what is drilled, behind one trait. `spec`, `assumption` and `acceptance`: the user's settings. `options` adds the server.
 //! - `scenario` and `plan`: what can go wrong, and what this drill tries.
 //! - `runner`: runs the baseline and the scenarios. `observed`: the plain data that it collects.
 //! - `verdict`: judges one run, in pure functions. `outcome`: all runs of a drill. `set`: several drills.
@@ -23,6 +23,7 @@ pub(crate) mod runner;
 pub(crate) mod scenario;
 pub(crate) mod set;
 pub(crate) mod shell;
+pub(crate) mod spec;
 pub(crate) mod target;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -31,8 +32,9 @@ pub(crate) mod wording;
 
 pub use self::error::DrillError;
 pub use self::observed::trigger_end::{EndKind, TriggerEnd};
-pub use self::options::{QUIET, TIMEOUT, flags};
+pub use self::options::flags;
 pub use self::shell::quoted;
+pub use self::spec::{QUIET, TIMEOUT};
 pub use self::target::worker::WorkerCommands;
 #[expect(deprecated, reason = "released items stay")]
 pub use crate::deprecated::drill::{

@@ -14,9 +14,10 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use super::observed::{EndKind, Request, Run, TriggerEnd, Try, TryReason};
+use super::observed::{Company, EndKind, FaultLog, FaultState, Request, Run, TriggerEnd, Try, TryReason};
 use super::outcome::{DrillOutcome, call_names, tell_apart};
 use super::report;
+use super::scenario::{Fault, History, ScenarioName};
 use super::verdict::{Baseline, ScenarioResult};
 use crate::ledger::summary::{Category, Change, Fields, Summary};
 use crate::ledger::{Fate, Outcome};
@@ -27,13 +28,29 @@ pub(crate) fn run(number: u64) -> Run {
     let at = |seconds| Some(*START + Duration::from_secs(seconds));
     let run = Run {
         id: format!("31000000{number}"),
-        fired: true,
+        faults: vec![fired()],
         began: at(number * 10),
         ended: at(number * 10 + 5),
         ended_after: number * 100,
         ..Run::default()
     };
     run.starts(TryReason::First)
+}
+
+/// The log of a fault that has fired. `ScenarioResult::of` says which one it is.
+fn fired() -> FaultLog {
+    FaultLog {
+        state: FaultState::Fired,
+        ..FaultLog::new(Fault::default())
+    }
+}
+
+impl ScenarioResult {
+    /// Judges a run that was written down or recorded without its history.
+    pub(crate) fn of(baseline: &Baseline, name: &str, run: Run) -> Self {
+        let name: ScenarioName = name.parse().unwrap();
+        Self::new(baseline, name, run.with_history(name.history()))
+    }
 }
 
 impl Run {
@@ -101,9 +118,11 @@ impl Run {
     }
 
     pub(crate) fn loses_response(mut self) -> Self {
-        self.failed_after = self.last_id();
-        self.failed.push(self.failed_after);
-        self.touched.push(self.failed_after);
+        let id = self.last_id();
+        let log = self.faults.last_mut().unwrap();
+        log.failed_after = id;
+        log.failed.push(id);
+        log.touched.push(id);
         self
     }
 
@@ -117,18 +136,30 @@ impl Run {
 
     fn beside_others(self) -> Self {
         Self {
-            was_parallel: true,
+            company: Company::Parallel,
             ..self
         }
     }
 
     fn without_fault(self) -> Self {
-        Self { fired: false, ..self }
+        self.with_fault_state(FaultState::NotFired)
+    }
+
+    fn with_fault_state(mut self, state: FaultState) -> Self {
+        self.faults[0].state = state;
+        self
+    }
+
+    /// Lets the next fault of the history fire.
+    fn next_fault(mut self) -> Self {
+        self.faults.push(fired());
+        self
     }
 }
 
 pub(crate) fn baseline(job: fn(Run) -> Run) -> Baseline {
-    Baseline::new(job(run(1)), &job(run(2)), &[])
+    let plain = |number| job(run(number)).with_history(History::default());
+    Baseline::new(plain(1), &plain(2), &[])
 }
 
 /// Returns the outcome of these runs. A later run of a scenario replaces an earlier one, and `baseline` names a closing run.
@@ -143,7 +174,7 @@ pub(crate) fn outcome(baseline: Baseline, runs: Vec<(&str, Run)>) -> DrillOutcom
         ..DrillOutcome::default()
     };
     for (name, run) in runs {
-        let result = ScenarioResult::new(&outcome.baseline, name.parse().unwrap(), run);
+        let result = ScenarioResult::of(&outcome.baseline, name, run);
         match name {
             "baseline" => outcome.closing_runs.push(result),
             _ => outcome.add(result),
@@ -389,10 +420,7 @@ fn a_finding_explains_the_count_of_the_headline() {
 
 #[test]
 fn a_fault_that_did_not_happen_as_told_is_not_counted_as_tried() {
-    let waited = Run {
-        client_waited: true,
-        ..run(4).sends_receipt()
-    };
+    let waited = run(4).sends_receipt().with_fault_state(FaultState::ClientWaited);
     let runs = vec![
         ("1:no-answer", run(3).sends_receipt().loses_response()),
         ("1:hang", waited),

@@ -1,10 +1,11 @@
-//! The flags with which a drill accepts known duplicates, and the files that they name.
+//! The files in which a drill accepts known duplicates.
 
 use std::path::{Path, PathBuf};
 
+use super::arguments::Drill;
 use super::output::{check_folder, write};
 use crate::cli::{CommandError, Console};
-use crate::drill::acceptance::{AcceptEntry, AcceptedEntries};
+use crate::drill::acceptance::AcceptedEntries;
 use crate::drill::findings::accept::file;
 use crate::drill::findings::findings;
 use crate::drill::set::DrillSet;
@@ -14,49 +15,35 @@ use crate::input;
 /// The largest accept file, in MiB.
 const LARGEST_MIB: u64 = 16;
 
-#[derive(Debug, clap::Args)]
-pub(super) struct AcceptOptions {
-    /// Do not fail for this known duplicate, named as the report prints it, and at most so often: email-receipt:retry,max=2; repeatable
-    #[arg(long, value_name = "NAME")]
-    accept: Vec<AcceptEntry>,
-    /// Accept the duplicates in this file; each line has a name, and then the reason
-    #[arg(long, value_name = "FILE")]
-    accept_file: Option<PathBuf>,
-    /// Add the duplicates that this drill finds to this file, for --accept-file
-    #[arg(long, value_name = "FILE")]
-    write_accept_file: Option<PathBuf>,
-}
-
-impl AcceptOptions {
-    pub(super) fn is_given(&self) -> bool {
-        !self.accept.is_empty() || self.files().next().is_some()
-    }
-
-    pub(super) fn files(&self) -> impl Iterator<Item = &Path> {
-        self.accept_file
-            .iter()
-            .chain(&self.write_accept_file)
-            .map(AsRef::as_ref)
+impl Drill {
+    pub(super) fn accept_files(&self) -> impl Iterator<Item = &Path> {
+        let files = self.spec.accept_file.iter().chain(&self.spec.write_accept_file);
+        files.map(AsRef::as_ref)
     }
 
     /// Returns the accepted names with their reasons. Also checks the file to write, so that no drill is run in vain.
-    pub(super) fn read(&self) -> Result<AcceptedEntries, CommandError> {
-        if self.files().any(|path| path == Path::new(input::STDIN)) {
+    pub(super) fn read_accepted(&self) -> Result<AcceptedEntries, CommandError> {
+        if self.accept_files().any(|path| path == Path::new(input::STDIN)) {
             return Err(CommandError::Usage("an accept file must be a file, not `-`".to_owned()));
         }
         self.text_to_extend()?;
-        let mut reasons: AcceptedEntries = self.accept.iter().map(|name| (name.clone(), String::new())).collect();
+        let mut reasons: AcceptedEntries = self
+            .spec
+            .accept
+            .iter()
+            .map(|name| (name.clone(), String::new()))
+            .collect();
         // One command may both read the file and create it.
-        let is_to_be_created = |path: &PathBuf| Some(path) == self.write_accept_file.as_ref() && !path.exists();
-        if let Some(path) = self.accept_file.as_ref().filter(|path| !is_to_be_created(path)) {
+        let is_to_be_created = |path: &PathBuf| Some(path) == self.spec.write_accept_file.as_ref() && !path.exists();
+        if let Some(path) = self.spec.accept_file.as_ref().filter(|path| !is_to_be_created(path)) {
             reasons.extend(parse(path, &input::read_file(path, LARGEST_MIB)?)?);
         }
         Ok(reasons)
     }
 
     /// Adds the duplicates to the file of `--write-accept-file`. Its lines and comments stay.
-    pub(super) fn write(&self, set: &DrillSet, console: &mut Console<'_>) -> Result<(), CommandError> {
-        let Some(path) = &self.write_accept_file else {
+    pub(super) fn write_accepted(&self, set: &DrillSet, console: &mut Console<'_>) -> Result<(), CommandError> {
+        let Some(path) = &self.spec.write_accept_file else {
             return Ok(());
         };
         let all: Vec<_> = set.drills().iter().flat_map(|(_, outcome)| findings(outcome)).collect();
@@ -74,7 +61,7 @@ impl AcceptOptions {
     }
 
     fn text_to_extend(&self) -> Result<String, CommandError> {
-        match &self.write_accept_file {
+        match &self.spec.write_accept_file {
             Some(path) if path.is_file() || path.is_dir() => {
                 let text = input::read_file(path, LARGEST_MIB)?;
                 parse(path, &text).and(Ok(text))

@@ -18,7 +18,7 @@ use crate::n8n::drill::SharedArguments;
 use crate::n8n::model::{GivenWorkflow, Shard, Unreadable, Variable, choose_workflow, parse_event};
 
 /// The arguments for workflow files.
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 pub(super) struct FileOptions {
     /// Drill only this workflow, by name, id or file; the others can still be its sweepers and sub-workflows
     #[arg(id = "chosen", long = "workflow", value_name = "NAME", requires = "workflow")]
@@ -98,9 +98,10 @@ impl Drill {
         }
         if candidates.is_empty() {
             let names: Vec<_> = self
+                .spec
                 .workflow
                 .iter()
-                .chain(&self.more)
+                .chain(&self.spec.more)
                 .map(|name| input::name(Path::new(name)))
                 .collect();
             return Err(CommandError::Usage(format!(
@@ -108,16 +109,19 @@ impl Drill {
                 names.join(", ")
             )));
         }
-        let (event, headers) = (body(self.data.as_deref(), console)?, self.headers()?);
+        let (event, headers) = (
+            body(self.spec.data.as_deref(), console)?,
+            self.spec.headers().map_err(CommandError::Usage)?,
+        );
         if !headers.is_empty() && !given.iter().any(GivenWorkflow::has_webhook) {
             return Err(CommandError::Usage(format!(
                 "{}: -H is for a Webhook node, and it has none",
                 given[0].shown()
             )));
         }
-        let has_own_sweeper = self.sweep.is_none() || sweeper.is_some();
+        let has_own_sweeper = self.spec.sweep.is_none() || sweeper.is_some();
         let sweep_event = if has_own_sweeper {
-            body(self.sweep_data.as_deref(), console)?
+            body(self.spec.sweep_data.as_deref(), console)?
         } else {
             String::new()
         };
@@ -125,10 +129,10 @@ impl Drill {
         let parsed_event = optional_event(&event)?;
         for GivenWorkflow { source, .. } in &mut given {
             source.mends = !self.file.no_mending;
-            source.timeout = self.timeout;
+            source.timeout = self.spec.timeout;
             source.has_own_suite = server.own.is_some();
             source.own_objects = server.seeded.clone();
-            source.model_tools.clone_from(&self.model_tool);
+            source.model_tools.clone_from(&self.spec.model_tool);
             source.event.clone_from(&parsed_event);
             source.headers.clone_from(&headers);
             source.credentials.clone_from(&credentials);
@@ -176,10 +180,7 @@ impl Drill {
         if self.file.no_mending {
             add("--no-mending".to_owned(), false);
         }
-        shared.fix_prefix = self.server_flags();
-        for assumption in &self.assume {
-            shared.fix_prefix += &format!("--assume {} ", quoted(&assumption.to_string()));
-        }
+        shared.fix_prefix = self.spec.flags(|name| ["seed", "provider", "assume"].contains(&name));
         shared
     }
 
@@ -190,7 +191,7 @@ impl Drill {
     ) -> Result<(Vec<GivenWorkflow>, Vec<(Subject, String)>), CommandError> {
         let sweeper = self.sweep_file(Drilled::File(""));
         let mut files: Vec<(String, bool)> = sweeper.iter().map(|name| ((*name).to_owned(), true)).collect();
-        for name in self.workflow.iter().chain(&self.more) {
+        for name in self.spec.workflow.iter().chain(&self.spec.more) {
             match Path::new(name).is_dir() {
                 true => files.extend(json_files(Path::new(name))?.into_iter().map(|file| (file, false))),
                 false => files.push((name.clone(), true)),

@@ -3,13 +3,12 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use clap::{Args as _, FromArgMatches as _};
-
 use super::arguments::Drill;
 use super::output::check_folder;
 use crate::cli::CommandError;
 use crate::drill::assumption::Assumption;
 use crate::drill::scenario::ScenarioName;
+use crate::drill::spec::DrillSpec;
 use crate::input::{self, STDIN};
 use crate::n8n::fix::{GivenId, SweepInterval, TableName};
 use crate::n8n::model::Variable;
@@ -101,19 +100,26 @@ fn sweep_interval(text: &str) -> Result<SweepInterval, String> {
 impl Fix {
     /// Returns the drill that it runs before and after the repair.
     pub(in crate::cli) fn into_drill(self) -> Drill {
-        let defaults = Drill::augment_args(clap::Command::new("drill")).get_matches_from(["drill"]);
-        let mut drill = Drill::from_arg_matches(&defaults).expect("a drill needs no argument");
-        (drill.workflow, drill.more) = (Some(self.file.clone()), self.others.clone());
-        (drill.data, drill.header, drill.seed) = (self.data.clone(), self.header.clone(), self.seed.clone());
-        (drill.assume, drill.skip, drill.provider) = (self.assume.clone(), self.skip.clone(), self.provider.clone());
-        (drill.file.chosen, drill.file.credentials, drill.file.n8n) =
-            (self.workflow.clone(), self.credentials.clone(), self.n8n.clone());
-        drill.file.env.clone_from(&self.env);
-        Drill {
+        let spec = DrillSpec {
+            workflow: Some(self.file.clone()),
+            more: self.others.clone(),
+            data: self.data.clone(),
+            header: self.header.clone(),
+            assume: self.assume.clone(),
+            skip: self.skip.clone(),
+            seed: self.seed.clone(),
+            provider: self.provider.clone(),
+            ..DrillSpec::usual()
+        };
+        let mut drill = Drill {
+            spec,
             html: self.html.clone(),
-            fix: Some(self),
-            ..drill
-        }
+            ..Drill::default()
+        };
+        (drill.file.chosen, drill.file.n8n) = (self.workflow.clone(), self.n8n.clone());
+        (drill.file.credentials, drill.file.env) = (self.credentials.clone(), self.env.clone());
+        drill.fix = Some(self);
+        drill
     }
 
     /// Returns the name of the repaired file. Fails if it or the report has no place, or would replace a file that is read.

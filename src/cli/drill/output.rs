@@ -43,7 +43,7 @@ impl Drill {
         if let Some(text) = error {
             return Err(CommandError::Usage(text.to_owned()));
         }
-        self.accept.write(&set, console).and(written)?;
+        self.write_accepted(&set, console).and(written)?;
         if let Some(file) = &self.html {
             console.say(&format!("Report:  {}", file.display()));
         }
@@ -120,11 +120,12 @@ impl Drill {
         drop(File::open(file).and_then(|opened| opened.take(64).read_to_end(&mut start)));
         let is_json = matches!(start.iter().find(|byte| byte.is_ascii_graphic()), Some(b'{' | b'['));
         let mut inputs = self
+            .spec
             .seed
             .iter()
             .map(Path::new)
-            .chain(self.provider.iter().map(AsRef::as_ref))
-            .chain(self.accept.files());
+            .chain(self.spec.provider.iter().map(AsRef::as_ref))
+            .chain(self.accept_files());
         let resolved = file.canonicalize().ok();
         if is_json || inputs.any(|input| input.canonicalize().ok() == resolved) {
             let name = input::name(file);

@@ -47,7 +47,7 @@ impl UsedServer {
                 .await
                 .is_ok()
         };
-        let is_set_up = drill.seed.is_some() || !drill.provider.is_empty();
+        let is_set_up = drill.spec.seed.is_some() || !drill.spec.provider.is_empty();
         let is_used = match drilled {
             Drilled::Demo => false,
             Drilled::File(_) => is_named,
@@ -76,11 +76,12 @@ impl UsedServer {
             _ => Suite::builder(),
         };
         let mut builder = drill
+            .spec
             .provider
             .iter()
             .fold(builder, |builder, file| builder.provider_file(file));
         let mut seeded = Value::Null;
-        if let Some(name) = &drill.seed {
+        if let Some(name) = &drill.spec.seed {
             let (seed, warnings) = SeedFile::read(name).map_err(|why| CommandError::Usage(format!("--seed: {why}")))?;
             for warning in warnings {
                 console.say(&format!("ackdrop: {warning}"));
@@ -116,7 +117,7 @@ impl UsedServer {
         }
         let Environment { variables, ports } = Environment::of(&self.client, console).await?;
         let firewall = Firewall::new(BlockedPorts {
-            allowed: drill.allow_port.clone(),
+            allowed: drill.spec.allow_port.clone(),
             own: ports,
         });
         let firewall =

@@ -10,7 +10,7 @@ use super::server::{ProcessSetup, UsedServer};
 use super::worker;
 use crate::cli::stripe::TRIGGER_PATH;
 use crate::cli::{CommandError, Console, json_body};
-use crate::deliver::{AllowedHosts, DeliveryTarget, HttpSender, SignatureScheme, SigningSecret};
+use crate::deliver::{AllowedHosts, DeliveryTarget, HttpSender, SigningSecret};
 use crate::drill::target::{CommandTarget, EventRequest, Target, TriggeredEvent, UrlTarget};
 use crate::ledger::secrets;
 use crate::mocks::stripe::trigger::Trigger;
@@ -26,19 +26,19 @@ impl Drill {
     ) -> Result<Arc<dyn Target>, CommandError> {
         let (url, body) = match (drilled, &server.own) {
             (Drilled::File(_), _) => unreachable!("each trigger of a file is a target of its own"),
-            (Drilled::Url(url), _) => (url.to_owned(), body(self.data.as_deref(), console)?),
+            (Drilled::Url(url), _) => (url.to_owned(), body(self.spec.data.as_deref(), console)?),
             (Drilled::Demo, Some(suite)) => {
                 let url = worker::start(suite.addresses()).await?;
                 (url, r#"{"order": "{run}", "email": "b@example.com"}"#.to_owned())
             }
             (Drilled::Demo, None) => unreachable!("the demo has a server of its own"),
-            (Drilled::Command, _) => return Ok(command_target(self.command.clone(), setup)),
+            (Drilled::Command, _) => return Ok(command_target(self.spec.command.clone(), setup)),
         };
         let triggered = self.triggered_event(server, &body)?;
         let target = self.url_target(EventRequest {
-            method: self.request.clone(),
+            method: self.spec.request.clone(),
             url,
-            headers: self.headers()?,
+            headers: self.spec.headers().map_err(CommandError::Usage)?,
             body,
             sign,
         })?;
@@ -50,7 +50,7 @@ impl Drill {
 
     /// Returns what makes the event of `--stripe-event`. `data` has the further fields of its trigger.
     fn triggered_event(&self, server: &UsedServer, data: &str) -> Result<Option<TriggeredEvent>, CommandError> {
-        let Some(event) = &self.stripe_event else {
+        let Some(event) = &self.spec.stripe_event else {
             return Ok(None);
         };
         let wrong = |error: serde_json::Error| {
@@ -80,7 +80,12 @@ impl Drill {
         setup: &ProcessSetup,
         console: &mut Console<'_>,
     ) -> Result<Option<Arc<dyn Target>>, CommandError> {
-        let Some(sweep) = self.sweep.as_deref().filter(|_| self.sweep_file(drilled).is_none()) else {
+        let Some(sweep) = self
+            .spec
+            .sweep
+            .as_deref()
+            .filter(|_| self.sweep_file(drilled).is_none())
+        else {
             return Ok(None);
         };
         let Some((method, url)) = self.sweep_request() else {
@@ -89,7 +94,7 @@ impl Drill {
                 setup,
             )));
         };
-        let body = body(self.sweep_data.as_deref(), console)?;
+        let body = body(self.spec.sweep_data.as_deref(), console)?;
         let request = EventRequest {
             method,
             url: url.to_owned(),
@@ -101,29 +106,12 @@ impl Drill {
     }
 
     pub(super) fn signing_secret(&self, drilled: Drilled<'_>) -> Result<Option<SigningSecret>, CommandError> {
-        let wrong = |text: &str| Err(CommandError::Usage(text.to_owned()));
-        let (scheme, secret) = match self.sign.as_deref().map(|sign| sign.split_once(':')) {
-            None => return Ok(None),
-            Some(Some(("stripe", secret))) => (SignatureScheme::Stripe, secret),
-            Some(Some(("standard", secret))) => (SignatureScheme::Standard, secret),
-            Some(_) => return wrong("--sign is stripe:SECRET or standard:SECRET"),
-        };
-        match (SigningSecret::parse(scheme, secret), drilled) {
-            (Err(allowed), _) => wrong(&format!("the secret of --sign must be {allowed}")),
-            (_, Drilled::File(_)) => wrong("--sign is for a URL; a workflow file gets its event unsigned"),
-            (Ok(secret), Drilled::Url(_)) => Ok(Some(secret)),
-            (Ok(_), _) => Ok(None),
+        match (self.spec.signing_secret().map_err(CommandError::Usage)?, drilled) {
+            (Some(_), Drilled::File(_)) => Err(CommandError::Usage(
+                "--sign is for a URL; a workflow file gets its event unsigned".to_owned(),
+            )),
+            (secret, _) => Ok(secret.filter(|_| matches!(drilled, Drilled::Url(_)))),
         }
-    }
-
-    pub(super) fn headers(&self) -> Result<Vec<(String, String)>, CommandError> {
-        let pair = |header: &String| match header.split_once(':') {
-            Some((name, value)) => Ok((name.trim().to_owned(), value.trim().to_owned())),
-            None => Err(CommandError::Usage(format!(
-                "`{header}` is no header; write 'Name: value'"
-            ))),
-        };
-        self.header.iter().map(pair).collect()
     }
 
     fn url_target(&self, request: EventRequest) -> Result<UrlTarget, CommandError> {
@@ -133,7 +121,7 @@ impl Drill {
         // The user has named this host, wherever it is.
         let sender = HttpSender::new(AllowedHosts::new(&[parsed.host().to_owned()]), []);
         let sender = sender.map_err(|error| CommandError::Usage(error.to_string()))?;
-        Ok(UrlTarget::new(request, sender.timeout(self.timeout)))
+        Ok(UrlTarget::new(request, sender.timeout(self.spec.timeout)))
     }
 }
 

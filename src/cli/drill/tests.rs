@@ -1,5 +1,7 @@
 //! Records real drills for the replays. `tests/drill/replay/record` runs this with the drills that it wants.
 
+mod histories;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +16,6 @@ use super::progress::Progress;
 use super::server::UsedServer;
 use crate::cli::Console;
 use crate::deliver::{AllowedHosts, HttpSender};
-use crate::drill::options::DrillOptions;
 use crate::drill::report;
 use crate::drill::target::{EventRequest, UrlTarget};
 use crate::drill::tests::recording::{RecordedRuns, record};
@@ -57,7 +58,7 @@ async fn record_workflows(jobs: &Jobs, catalog: &str, console: &mut Console<'_>)
         let workflows = n8n.workflows(inputs.given);
         let (result, drills) = record(series.run(&workflows, &inputs.selected, workflows.given.len() == 1)).await;
         assert!(result.is_ok() && !drills.is_empty(), "{file}");
-        let only: Vec<_> = drill.only.iter().map(ToString::to_string).collect();
+        let only: Vec<_> = drill.spec.only.iter().map(ToString::to_string).collect();
         std::fs::write(file, json!({"only": only, "drills": drills}).to_string()).unwrap();
     }
 }
@@ -96,11 +97,9 @@ async fn the_replay_of_a_recording_has_the_report_of_its_drill() {
         sign: None,
     };
     let target = UrlTarget::new(request, HttpSender::new(AllowedHosts::new(&[]), []).unwrap());
-    let options = DrillOptions {
-        only: ["no-answer", "twins"].map(|name| name.parse().unwrap()).to_vec(),
-        hold_limit: Duration::from_secs(1),
-        ..options_for(Arc::new(target))
-    };
+    let mut options = options_for(Arc::new(target));
+    options.spec.only = ["no-answer", "twins"].map(|name| name.parse().unwrap()).to_vec();
+    options.spec.hold_limit = Duration::from_secs(1);
     let replayed = replay(&options, RecordedRuns::deserialize(drills.remove(0)).unwrap());
     assert!(live.starts_with("duplicate: One order can be charged twice"), "{live}");
     assert_eq!(describe(&report::json(&replayed)), live);

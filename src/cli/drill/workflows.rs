@@ -104,7 +104,7 @@ impl Drill {
             arguments,
             trigger: self.file.trigger.clone(),
             reach: self.file.reach.clone(),
-            is_whole: self.only.is_empty(),
+            is_whole: self.spec.only.is_empty(),
             for_repair: None,
         }
     }

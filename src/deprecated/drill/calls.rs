@@ -6,10 +6,9 @@ use serde_json::Value;
 
 use super::attempt::Attempt;
 use super::cell::Fault;
-use crate::drill::observed::Run;
 use crate::drill::outcome::DrillOutcome;
-use crate::drill::runner::injector;
-use crate::drill::scenario::{SCENARIOS, ScenarioName};
+use crate::drill::runner::rules::call_rule;
+use crate::drill::scenario::{Place, SCENARIOS, ScenarioName};
 use crate::drill::verdict::{Baseline, Neighbours, RUN, judge, without_run};
 
 /// A call of the baseline.
@@ -116,7 +115,7 @@ impl Calls {
     #[must_use]
     pub fn rule(&self, call: usize, fault: Fault, (normal, _): (&[Attempt], &str), run: &str) -> Value {
         let Call { attempt, place } = &self.all[call];
-        let mut rule = injector::rule(&self.baseline, call, fault.mode(), run);
+        let mut rule = call_rule(&self.baseline, call, fault.mode(), run);
         let mut on = normal
             .iter()
             .filter(|other| other.is_like(attempt) && other.happened() && other.id <= attempt.id)
@@ -142,11 +141,10 @@ impl Calls {
             call: tested,
             ..ScenarioName::of(&SCENARIOS[0])
         };
-        let run = Run {
-            failed: vec![0],
-            ..Attempt::run(run, &self.run_id(run))
-        };
-        judge(&self.baseline, name, &run).counts
+        let mut run = Attempt::run(run, &self.run_id(run)).with_history(name.history());
+        run.faults[0].failed.push(0);
+        run.faults[0].fault.place = tested.map_or(Place::EveryCall, Place::Call);
+        judge(&self.baseline, &run).counts
     }
 
     /// Returns the digits of a run: the number that stands where the baseline has its own.

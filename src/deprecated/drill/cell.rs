@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::attempt::Attempt;
-use crate::drill::observed::{EndKind, Run, TriggerEnd, Try, TryReason};
+use crate::drill::observed::{EndKind, FaultState, Run, TriggerEnd, Try, TryReason};
 use crate::drill::scenario::ScenarioName;
 use crate::drill::verdict::{ScenarioResult, Verdict};
 
@@ -210,13 +210,12 @@ impl Cell {
         });
         let hit = self.timeline.iter().filter(|attempt| !attempt.rules.is_empty());
         let failed: Vec<_> = hit.map(|attempt| attempt.id).collect();
-        Run {
-            tries: tries.collect(),
-            fired: self.met,
-            touched: failed.clone(),
-            failed,
-            ..Attempt::run(&self.timeline, "")
+        let mut run = Attempt::run(&self.timeline, "").with_history(self.name.scenario().history());
+        run.tries = tries.collect();
+        if let Some(log) = run.faults.first_mut().filter(|_| self.met) {
+            (log.state, log.touched, log.failed) = (FaultState::Fired, failed.clone(), failed);
         }
+        run
     }
 
     /// Returns how often the cell's own call happened.

@@ -23,6 +23,7 @@ use crate::drill::options::DrillOptions;
 use crate::drill::runner;
 use crate::drill::runner::DrillStep;
 use crate::drill::scenario::{Injection, SCENARIOS, ScenarioName};
+use crate::drill::spec::DrillSpec;
 use crate::drill::target::WorkerCommands;
 
 /// A drill and its settings.
@@ -115,16 +116,20 @@ impl Drill {
             !is_known || (name.scenario.fault == Injection::Kill && self.worker.is_none())
         };
         let all = SCENARIOS.iter().map(ScenarioName::of);
-        DrillOptions {
+        let spec = DrillSpec {
             quiet: self.quiet,
             timeout: self.timeout,
             once: self.once,
-            sweep: self.sweep.as_ref().map(Trigger::standalone),
-            worker: self.worker.clone(),
+            worker_kill: self.worker.as_ref().map(|worker| worker.kill.clone()),
+            worker_start: self.worker.as_ref().and_then(|worker| worker.start.clone()),
             only: self.only.iter().map(|name| name.scenario()).collect(),
             skip: all.filter(is_new).collect(),
+            ..DrillSpec::usual()
+        };
+        DrillOptions {
+            sweep: self.sweep.as_ref().map(Trigger::standalone),
             flags: self.flags.clone(),
-            ..DrillOptions::new(self.client.clone(), self.trigger.target(), self.stop.clone())
+            ..DrillOptions::new(spec, self.client.clone(), self.trigger.target(), self.stop.clone())
         }
     }
 }

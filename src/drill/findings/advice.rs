@@ -5,7 +5,7 @@ use super::history::{history, numbered};
 use crate::drill::assumption::{Assumed, Assumption};
 use crate::drill::observed::{EndKind, NodeAdvice, TryReason};
 use crate::drill::outcome::DrillOutcome;
-use crate::drill::scenario::{Point, Redelivery};
+use crate::drill::scenario::Redelivery;
 use crate::drill::shell::quoted;
 use crate::drill::verdict::{Duplicate, Effect, Loss, ScenarioResult, has_failed_again};
 use crate::drill::wording::and;
@@ -23,6 +23,18 @@ pub(crate) struct Advice {
     pub(crate) fix: String,
     /// The flag that declares the call harmless, if only the user can know that.
     pub(crate) assume: Option<String>,
+}
+
+impl Advice {
+    pub(super) fn new(title: impl Into<String>, why: impl Into<String>, fix: impl Into<String>) -> Self {
+        let (title, why, fix, assume) = (title.into(), why.into(), fix.into(), None);
+        Self {
+            title,
+            why,
+            fix,
+            assume,
+        }
+    }
 }
 
 /// Returns the fix for a duplicate, and a flag if the call may be harmless. `all` are the results that show the same cause.
@@ -161,7 +173,7 @@ fn guard(outcome: &DrillOutcome, failed: &[&ScenarioResult]) -> String {
     let passes = |wanted: &dyn Fn(Redelivery) -> bool| {
         outcome.results.iter().any(|result| {
             let (scenario, judgement) = (result.name.scenario, &result.judgement);
-            let is_wanted = scenario.point == Point::Event && !result.name.is_extended() && wanted(scenario.redelivery);
+            let is_wanted = !result.name.has_number() && !result.name.is_extended() && wanted(scenario.redelivery);
             let has_failed = failed.iter().any(|other| other.name == result.name);
             is_wanted
                 && !has_failed
@@ -198,84 +210,66 @@ fn guard(outcome: &DrillOutcome, failed: &[&ScenarioResult]) -> String {
 }
 
 pub(crate) fn for_loss(outcome: &DrillOutcome, result: &ScenarioResult, loss: Loss) -> Advice {
-    let (story, event) = (outcome.story(result.name), &outcome.event);
-    let missing = result
-        .judgement
-        .missing
-        .first()
-        .map(|call| outcome.names[*call].phrase());
+    let missing = result.judgement.missing.first();
+    let missing = missing.map(|call| outcome.names[*call].phrase());
     match loss {
-        Loss::KeyMismatch(call) => Advice {
-            title: format!("Every retry of {} is rejected", outcome.names[call].phrase()),
-            why: format!(
-                "When {story}, the retry has the same key but other parameters{}.",
-                missing
-                    .map(|missing| format!(", so {missing} never follows"))
-                    .unwrap_or_default()
-            ),
-            fix: "Send the same parameters on every try: no timestamp, no random value, no try counter.".to_owned(),
-            assume: None,
-        },
-        Loss::LaterEvents(call) => for_blockage(outcome, result, call),
-        Loss::ReusedKey(call) => Advice {
-            title: "Two different requests have one key".to_owned(),
-            why: format!(
-                "Even without a fault, another request follows {} with the same idempotency key, and so takes no effect.",
-                outcome.names[call].phrase()
-            ),
-            fix: "Give each request a key of its own. If a key is too long, hash it instead of cutting it.".to_owned(),
-            assume: None,
-        },
-        Loss::Silent if result.name.is_extended() => Advice {
-            title: format!("{} can be lost unnoticed", capitalized(&missing.unwrap_or_default())),
-            why: numbered(&history(outcome, result, None)),
-            fix: if result.name.scenario.has_two_events() {
-                format!(
-                    "A lock, key or claim may be too coarse. Make it from the {}, or end with an error if it is taken.",
-                    outcome.job_name()
-                )
-            } else {
-                "Do not swallow the error: tell a person, or end the job with an error.".to_owned()
-            },
-            assume: None,
-        },
-        Loss::Silent => {
-            let has_failed =
-                result.run.tries.len() > 1 && result.run.first_end().is_some_and(|end| end.kind != EndKind::Success);
-            let (how, fix) = match has_failed || result.run.killed_after.is_some() {
-                _ if outcome.baseline.is_async && has_failed_again(result.name, &result.run) => (
-                    "the job's retries fail too, and the drill saw no alert",
-                    "Alert a person when a job has used up its tries. If it is retried later, shorten that delay for the drill.".to_owned(),
-                ),
-                true => (
-                    "the next run skips it and reports success",
-                    format!(
-                        "Keep the guard, but record the end of the job too. Tell a person about each {event} that was begun and never ended."
-                    ),
-                ),
-                false => (
-                    "the workflow goes on as if nothing had happened",
-                    "Do not swallow the error: tell a person, or end the job with an error.".to_owned(),
-                ),
-            };
-            let node = result.name.call.and_then(|call| outcome.names[call].node());
-            let fix = node.map(|node| format!("{}: {fix}", printable(&node))).unwrap_or(fix);
-            let missing = missing.unwrap_or_default();
-            Advice {
-                title: format!("{} can be lost unnoticed", capitalized(&missing)),
-                why: format!(
-                    "When {story}, {} is never made up for: {how}.",
-                    if result.name.call == result.judgement.missing.first().copied() {
-                        "that"
-                    } else {
-                        &missing
-                    }
-                ),
-                fix,
-                assume: None,
-            }
+        Loss::KeyMismatch(call) => {
+            let title = format!("Every retry of {} is rejected", outcome.names[call].phrase());
+            let sequel = missing.map_or(String::new(), |missing| format!(", so {missing} never follows"));
+            let story = outcome.story(result.name);
+            let why = format!("When {story}, the retry has the same key but other parameters{sequel}.");
+            let fix = "Send the same parameters on every try: no timestamp, no random value, no try counter.";
+            Advice::new(title, why, fix)
         }
+        Loss::LaterEvents(call) => for_blockage(outcome, result, call),
+        Loss::ReusedKey(call) => {
+            let call = outcome.names[call].phrase();
+            let why = format!(
+                "Even without a fault, another request follows {call} with the same idempotency key, and so takes no effect."
+            );
+            let fix = "Give each request a key of its own. If a key is too long, hash it instead of cutting it.";
+            Advice::new("Two different requests have one key", why, fix)
+        }
+        Loss::Silent => for_silent_loss(outcome, result, &missing.unwrap_or_default()),
     }
+}
+
+fn for_silent_loss(outcome: &DrillOutcome, result: &ScenarioResult, missing: &str) -> Advice {
+    let (run, name, event, job) = (&result.run, result.name, &outcome.event, outcome.job_name());
+    let title = format!("{} can be lost unnoticed", capitalized(missing));
+    let swallowed = "Do not swallow the error: tell a person, or end the job with an error.".to_owned();
+    if name.is_extended() {
+        let too_coarse = format!(
+            "A lock, key or claim may be too coarse. Make it from the {job}, or end with an error if it is taken."
+        );
+        let fix = name.scenario.has_two_events().then_some(too_coarse);
+        return Advice::new(
+            title,
+            numbered(&history(outcome, result, None)),
+            fix.unwrap_or(swallowed),
+        );
+    }
+    let has_failed = run.tries.len() > 1 && run.first_end().is_some_and(|end| end.kind != EndKind::Success);
+    let (how, fix) = match has_failed || run.killed_after.is_some() {
+        _ if outcome.baseline.is_async && has_failed_again(run) => (
+            "the job's retries fail too, and the drill saw no alert",
+            "Alert a person when a job has used up its tries. If it is retried later, shorten that delay for the drill.".to_owned(),
+        ),
+        true => (
+            "the next run skips it and reports success",
+            format!("Keep the guard, but record the end of the job too. Tell a person about each {event} that was begun and never ended."),
+        ),
+        false => ("the workflow goes on as if nothing had happened", swallowed),
+    };
+    let node = name.call.and_then(|call| outcome.names[call].node());
+    let fix = node.map(|node| format!("{}: {fix}", printable(&node))).unwrap_or(fix);
+    let is_faulted_call = name.call == result.judgement.missing.first().copied();
+    let (story, missing) = (outcome.story(name), if is_faulted_call { "that" } else { missing });
+    Advice::new(
+        title,
+        format!("When {story}, {missing} is never made up for: {how}."),
+        fix,
+    )
 }
 
 fn for_blockage(outcome: &DrillOutcome, result: &ScenarioResult, call: usize) -> Advice {
@@ -301,12 +295,7 @@ fn for_blockage(outcome: &DrillOutcome, result: &ScenarioResult, call: usize) ->
         why += &format!(" It failed twice, with {}.", error.summary());
         fix += " If the workflow recovers by itself, as a circuit breaker does, shorten that time or raise --quiet above it.";
     }
-    Advice {
-        title: "Later events no longer get through".to_owned(),
-        why,
-        fix,
-        assume: None,
-    }
+    Advice::new("Later events no longer get through", why, fix)
 }
 
 /// Returns the flag that declares something about a call, unless it would also declare it about a call to another endpoint.

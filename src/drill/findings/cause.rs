@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::history::{history, numbered};
 use crate::drill::observed::{Request, TryReason};
 use crate::drill::outcome::{DrillOutcome, model};
-use crate::drill::scenario::{Injection, Redelivery, ScenarioName, Step};
+use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
 use crate::drill::verdict::{Duplicate, ScenarioResult};
 use crate::drill::wording::times;
 
@@ -78,13 +78,13 @@ pub(super) fn sender(outcome: &DrillOutcome, result: &ScenarioResult, duplicate:
     let is_own_fault = match (result.name.faulted_call(), call) {
         // A hosted workflow retries a node from its first item, and a sub-workflow from its first node.
         (Some(_), Some(_)) if outcome.target.is_hosted() => true,
-        (Some(faulted), Some(call)) => faulted == *call || run.failed.contains(&first.request.id),
+        (Some(faulted), Some(call)) => faulted == *call || run.failed().contains(&first.request.id),
         _ => false,
     };
     // In an outbox, the schedule makes the first call too.
     // The same holds for any sweeper, which without a failure only sends what a second delivery has added.
     let is_outbox =
-        (outcome.target.is_hosted() || run.failed.is_empty()) && run.reason_of(first.request.id) == TryReason::Sweep;
+        (outcome.target.is_hosted() || run.failed().is_empty()) && run.reason_of(first.request.id) == TryReason::Sweep;
     // A try that began during a held call lies between that call and its own retry.
     let may_span_tries = scenario.redelivery == Redelivery::WhileHeld && !is_outbox;
     let is_same_try = (may_span_tries || run.try_number(first.request.id) == run.try_number(repeat.request.id))
@@ -95,8 +95,8 @@ pub(super) fn sender(outcome: &DrillOutcome, result: &ScenarioResult, duplicate:
         let is_in_try =
             request.id < repeat.request.id && run.try_number(request.id) == run.try_number(repeat.request.id);
         is_in_try
-            && run.failed.contains(&request.id)
-            && (result.name.read.is_some() || run.second_faults.contains(&request.id))
+            && run.failed().contains(&request.id)
+            && (result.name.read.is_some() || run.touched_in_recovery().contains(&request.id))
     };
     let has_same_key = repeat.enforces_key && repeat.key().is_some() && repeat.key() == first.key();
     let is_repeated_at_once = || {
@@ -112,13 +112,13 @@ pub(super) fn sender(outcome: &DrillOutcome, result: &ScenarioResult, duplicate:
             Cause::FailedRead
         }
         () if model::made_repeat(run, &first.request, &repeat.request) => Cause::ModelRetry,
-        () if scenario.has(Step::OtherEvents) && !is_repeated_at_once() => Cause::ShortMemory,
-        () if scenario.is_refusal() && run.failed.first() == Some(&first.request.id) && is_same_try => {
+        () if scenario.has_event_between() && !is_repeated_at_once() => Cause::ShortMemory,
+        () if scenario.fault.is_refusal() && run.failed().first() == Some(&first.request.id) && is_same_try => {
             Cause::RejectedRecipient
         }
         () if reason == TryReason::Sweep && !is_outbox => Cause::Sweeper,
         () if is_same_try && is_own_fault && scenario.fault != Injection::Kill => Cause::Retry,
-        () if is_same_try && !run.failed.is_empty() && !is_outbox => Cause::Resend,
+        () if is_same_try && !run.failed().is_empty() && !is_outbox => Cause::Resend,
         () => Cause::Unguarded,
     }
 }

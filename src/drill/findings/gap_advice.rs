@@ -10,7 +10,7 @@ use crate::drill::wording::{and, counted, distinct};
 pub(crate) const OUTSIDE_SCOPE_FIX: &str = "Let every client name the scope: a mailer logs in as SMTP_USER, and an HTTP client uses HTTPS_PROXY or ACKDROP_URL. Or drill without --scope.";
 
 pub(super) fn for_gap(outcome: &DrillOutcome, gap: Gap) -> Advice {
-    let event = &outcome.event;
+    let (event, choice) = (&outcome.event, outcome.baseline.argument_choice.as_ref());
     let (title, why, fix, effects): (_, _, _, &[Effect]) = match gap {
         Gap::BlockedScenarios => (
             format!("{} could not be tried", counted(outcome.blocked.len(), "scenario")),
@@ -40,13 +40,7 @@ pub(super) fn for_gap(outcome: &DrillOutcome, gap: Gap) -> Advice {
             "The agent does other work with and without optional arguments".to_owned(),
             format!(
                 "One drill takes only one of the two ways, so it has not tried {}.",
-                phrases(
-                    outcome
-                        .baseline
-                        .argument_choice
-                        .as_ref()
-                        .map_or(&[], |choice| &choice.missed)
-                )
+                phrases(choice.map_or(&[], |choice| &choice.missed))
             ),
             "Drill twice: with --model-arguments required, and with --model-arguments all.",
             &[],

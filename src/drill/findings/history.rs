@@ -4,7 +4,7 @@ use super::advice::capitalized;
 use super::cause::{Cause, cause, manner};
 use crate::drill::observed::{Request, Run, Try, TryReason};
 use crate::drill::outcome::{CallName, DrillOutcome};
-use crate::drill::scenario::{Delivery, Injection, ScenarioName, Step};
+use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
 use crate::drill::verdict::{Duplicate, ScenarioResult, state};
 use crate::drill::wording::{distinct, time_span};
 
@@ -16,10 +16,10 @@ pub(crate) fn history(outcome: &DrillOutcome, result: &ScenarioResult, duplicate
     for one in run.tries.iter().skip(1) {
         steps.extend(restart(outcome, name, run, one).map(|text| (one.after * 2 + 1, text)));
     }
-    if let Some(first) = run.touched.first().filter(|_| name.has_number()) {
+    if let Some(first) = run.touched().first().filter(|_| name.has_number()) {
         steps.push((first * 2, outcome.story(name.with_second(None))));
     }
-    for id in &run.second_faults {
+    for id in &run.touched_in_recovery() {
         let request = run.requests.iter().find(|request| request.id == *id);
         steps.extend(request.map(|request| (id * 2, second_fault(outcome, name, request, run))));
     }
@@ -28,7 +28,7 @@ pub(crate) fn history(outcome: &DrillOutcome, result: &ScenarioResult, duplicate
         Some(duplicate) => {
             let (first, repeat) = (duplicate.first.request.id, duplicate.repeat.request.id);
             let phrase = outcome.name_of(result, duplicate).phrase();
-            if first != repeat && (!run.touched.contains(&first) || !name.has_number()) {
+            if first != repeat && (!run.touched().contains(&first) || !name.has_number()) {
                 steps.push((first * 2, format!("{phrase} goes through")));
             }
             if result.continues.is_some() {
@@ -58,7 +58,7 @@ pub(super) fn numbered(steps: &[String]) -> String {
 }
 
 fn arrival(outcome: &DrillOutcome, name: ScenarioName) -> String {
-    if name.scenario.has_two_events() || name.scenario.has(Step::Deliver(Delivery::Twice)) {
+    if name.scenario.redelivery == Redelivery::Concurrent {
         outcome.story(name)
     } else {
         format!("the {} arrives", outcome.event)
@@ -70,7 +70,7 @@ fn restart(outcome: &DrillOutcome, name: ScenarioName, run: &Run, one: &Try) -> 
     let event = &outcome.event;
     let text = match one.reason {
         TryReason::First | TryReason::WhileHeld | TryReason::ManualRetry => return None,
-        TryReason::AfterSuccess if name.scenario.has(Step::OtherEvents) => outcome.story(name),
+        TryReason::AfterSuccess if name.scenario.has_event_between() => outcome.story(name),
         TryReason::AfterError if run.killed_after.is_none() => format!("the job fails, and the {event} arrives again"),
         TryReason::AfterError | TryReason::AfterSuccess => format!("the {event} arrives again"),
         TryReason::Sweep => "the sweeper runs".to_owned(),

@@ -1,22 +1,26 @@
 //! What was observed in one run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::fault_log::FaultLog;
 use super::request::Request;
 use super::trigger_end::{EndKind, TriggerEnd};
+use crate::drill::scenario::History;
+use crate::ledger::Fate;
 use crate::ledger::summary::Transport;
-use crate::ledger::{Fate, Outcome};
 
-/// One event, with all that the workflow did about it.
+/// A history that was played, with all that the workflow did in it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(test, derive(serde::Serialize, serde::Deserialize), serde(default))]
 pub(crate) struct Run {
-    /// The number that stood in place of `{run}`.
+    #[cfg_attr(test, serde(skip))]
+    pub(crate) history: History,
+    /// The number that stood in place of `{run}` for its first job.
     pub(crate) id: String,
-    /// The number of the other event, if its history has one.
-    pub(crate) other_id: Option<String>,
+    /// The numbers of its further jobs.
+    pub(crate) more_ids: Vec<String>,
     pub(crate) requests: Vec<Arc<Request>>,
     /// The reads that came meanwhile, and may belong to this run or to another.
     pub(crate) unowned_reads: Vec<Arc<Request>>,
@@ -26,42 +30,16 @@ pub(crate) struct Run {
     pub(crate) responses: BTreeMap<u64, String>,
     /// Each start of the workflow, or of its sweeper.
     pub(crate) tries: Vec<Try>,
-    /// Whether the scenario's fault met its call.
-    pub(crate) fired: bool,
-    /// The requests that the drill made fail.
-    pub(crate) failed: Vec<u64>,
-    /// The requests that met a second fault. For a kill, that is the call whose retry was awaited.
-    pub(crate) second_faults: Vec<u64>,
-    /// The requests that the drill held up or made fail.
-    pub(crate) touched: Vec<u64>,
-    /// The last request before the client learned of the last failure.
-    pub(crate) failed_after: u64,
+    /// Each fault of its history.
+    pub(crate) faults: Vec<FaultLog>,
     /// The last request before the worker or the command was killed.
     pub(crate) killed_after: Option<u64>,
     /// The last request before the next tick or the second sweep of a hosted target. What follows is partly meant to repeat.
     pub(crate) recurs_after: Option<u64>,
-    /// Whether the sweeper of a hosted target asked for a person.
-    pub(crate) sweeper_alerted: bool,
-    /// Whether a sub-workflow failed while no caller waited for it.
-    pub(crate) has_detached_failure: bool,
-    /// Whether the client still waited at the end of a hold.
-    pub(crate) client_waited: bool,
-    /// Whether a late commit landed by its time limit, before a sweeper had looked for it.
-    pub(crate) landed_before_sweep: bool,
-    /// Whether the sweeper took up a failed job at once in any run of the drill. If so, it leaves other jobs alone on purpose.
-    pub(crate) is_sweeper_prompt: bool,
-    /// Whether a held call was still open after the command that the drill ran was killed.
-    pub(crate) survived_kill: bool,
     /// The last request before the first try ended.
     pub(crate) ended_after: u64,
-    /// Whether calls came, or were still open, after the first try and its processes had ended.
-    pub(crate) outlived_trigger: bool,
-    /// Whether the command's processes were still running at the end.
-    pub(crate) left_processes: bool,
-    /// Whether other runs were under way at the same time.
-    pub(crate) was_parallel: bool,
-    /// Whether a call came that may belong to this run or to another.
-    pub(crate) is_ambiguous: bool,
+    pub(crate) notes: BTreeSet<Note>,
+    pub(crate) company: Company,
     /// The requests that carry the number of another run, too.
     pub(crate) shared_requests: Vec<u64>,
     /// The ids of the drill's own rules that fired on its requests.
@@ -75,13 +53,39 @@ pub(crate) struct Run {
     pub(crate) ended: Option<Instant>,
 }
 
+/// Something that was seen in a run, besides its requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
+pub(crate) enum Note {
+    /// The sweeper of a hosted target asked for a person.
+    SweeperAlerted,
+    /// A sub-workflow failed while no caller waited for it.
+    DetachedFailure,
+    /// The sweeper took up a failed job at once in some run of the drill. So it leaves other jobs alone on purpose.
+    PromptSweeper,
+    /// Calls came, or were still open, after the first try and its processes had ended.
+    OutlivedTrigger,
+    /// The command's processes were still running at the end.
+    LeftProcesses,
+}
+
+/// Whether other runs were under way at the same time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
+pub(crate) enum Company {
+    #[default]
+    Alone,
+    Parallel,
+    /// They were, and a call came that may belong to this run or to another.
+    Ambiguous,
+}
+
 /// One start of the workflow.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(test, derive(serde::Serialize, serde::Deserialize), serde(default))]
 pub(crate) struct Try {
     pub(crate) reason: TryReason,
-    /// Whether it is for the other event.
-    pub(crate) is_other: bool,
+    pub(crate) job: usize,
     /// How far the clock of the mocks advanced before it.
     pub(crate) delay: Option<Duration>,
     /// The last request before it.
@@ -128,6 +132,46 @@ pub(crate) enum RunFailure {
 }
 
 impl Run {
+    /// Gives it a history, and a log for each of its faults that has none yet.
+    pub(crate) fn with_history(mut self, history: History) -> Self {
+        let mut logs = std::mem::take(&mut self.faults).into_iter();
+        for fault in history.faults() {
+            self.faults.push(
+                logs.next()
+                    .map_or(FaultLog::new(fault), |log| FaultLog { fault, ..log }),
+            );
+        }
+        Self { history, ..self }
+    }
+
+    pub(crate) fn has(&self, note: Note) -> bool {
+        self.notes.contains(&note)
+    }
+
+    pub(crate) fn was_parallel(&self) -> bool {
+        self.company != Company::Alone
+    }
+
+    /// Iterates over the numbers of its jobs.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = &str> {
+        [&self.id].into_iter().chain(&self.more_ids).map(String::as_str)
+    }
+
+    pub(crate) fn job_id(&self, job: usize) -> &str {
+        self.ids().nth(job).unwrap_or(&self.id)
+    }
+
+    /// Returns the job that a request names, or else the one that was started last before it.
+    pub(crate) fn job_of(&self, request: &Request) -> usize {
+        let named = (0..=self.more_ids.len()).rfind(|job| request.mentions(self.job_id(*job)));
+        named.unwrap_or_else(|| self.job_started_before(request))
+    }
+
+    pub(crate) fn job_started_before(&self, request: &Request) -> usize {
+        let latest = self.tries.iter().rfind(|one| one.after < request.id);
+        latest.map_or(0, |one| one.job)
+    }
+
     /// Returns how the first try ended.
     pub(crate) fn first_end(&self) -> Option<&TriggerEnd> {
         self.tries.first()?.end.as_ref()
@@ -135,12 +179,12 @@ impl Run {
 
     /// Returns the error that the sender of the event saw last, if it saw one.
     pub(crate) fn final_error(&self) -> Option<&TriggerEnd> {
-        self.final_error_of(false)
+        self.final_error_of(0)
     }
 
-    /// Does the same for the run's own event or for the other one.
-    pub(crate) fn final_error_of(&self, is_other: bool) -> Option<&TriggerEnd> {
-        let tries = || self.tries.iter().filter(|one| one.is_other == is_other);
+    /// Does the same for any of its jobs.
+    pub(crate) fn final_error_of(&self, job: usize) -> Option<&TriggerEnd> {
+        let tries = || self.tries.iter().filter(|one| one.job == job);
         let is_redelivery = |one: &&Try| matches!(one.reason, TryReason::AfterError | TryReason::AfterSuccess);
         match tries().rfind(is_redelivery) {
             Some(last) => last.error(),
@@ -150,46 +194,15 @@ impl Run {
         }
     }
 
-    /// Returns the number of the event that a request is about.
+    /// Returns the number of the job that a request is about.
     pub(crate) fn event_of(&self, request: &Request) -> &str {
-        self.other_id
-            .as_ref()
-            .filter(|id| request.mentions(id))
-            .unwrap_or(&self.id)
-    }
-
-    /// Returns the run without the time in which its other event was handled.
-    pub(crate) fn without_other_event(&self) -> Self {
-        let mut own = self.clone();
-        own.requests.retain(|request| {
-            let latest = self.tries.iter().rfind(|one| one.after < request.id);
-            !latest.is_some_and(|one| one.is_other)
-        });
-        own.tries.retain(|one| !one.is_other);
-        own
-    }
-
-    /// Iterates over the requests that the drill made fail, and over the replays of a decline.
-    pub(crate) fn failures(&self) -> impl Iterator<Item = u64> {
-        let is_decline =
-            |request: &&Arc<Request>| self.failed.contains(&request.id) && request.outcome == Some(Outcome::Refused);
-        let declines: Vec<_> = self.requests.iter().filter(is_decline).collect();
-        // PayPal replays the 201 of a declined card with 200.
-        let status = |request: &Request| request.status.map(|status| if status == 201 { 200 } else { status });
-        let is_replay = move |request: &&Arc<Request>| {
-            request.outcome == Some(Outcome::Replayed)
-                && declines
-                    .iter()
-                    .any(|decline| (&decline.summary.key, status(decline)) == (&request.summary.key, status(request)))
-        };
-        let replays = self.requests.iter().filter(is_replay).map(|request| request.id);
-        self.failed.iter().copied().chain(replays)
+        self.job_id(self.job_of(request))
     }
 
     /// Returns whether the client gave up on a call that the scenario did not delay, as it does when the machine is too busy.
     pub(crate) fn has_unplanned_timeout(&self) -> bool {
         self.requests.iter().any(|request| {
-            let is_planned = self.fired && self.touched.contains(&request.id);
+            let is_planned = self.has_fired() && self.touched().contains(&request.id);
             request.fate == Some(Fate::Lost) && request.summary.transport != Transport::Sql && !is_planned
         })
     }
@@ -208,7 +221,7 @@ impl Run {
         let started = || self.tries.iter().filter(|one| one.after < request);
         let running = || started().filter(|one| one.is_running_at(request));
         // Once the client of a held call has given up, a repeat may be its own retry. So the redelivery is not blamed without evidence.
-        let has_given_up = !self.failed.is_empty() && request > self.failed_after;
+        let has_given_up = !self.failed().is_empty() && request > self.failed_after();
         let is_likely = |one: &&Try| one.reason != TryReason::WhileHeld || !has_given_up;
         let sender = running().rfind(is_likely).or(running().next_back());
         let sender = sender.or(started().rfind(is_likely));
@@ -226,8 +239,8 @@ impl Run {
             let mut deliveries = self.tries.iter().filter(|one| one.reason != TryReason::Sweep);
             deliveries.any(|one| one.is_running_at(request))
         };
-        let mut later = self.requests.iter().filter(|request| request.id > self.failed_after);
-        !self.failed.is_empty() && later.any(|request| request.is_work() && !is_during_delivery(request.id))
+        let mut later = self.requests.iter().filter(|request| request.id > self.failed_after());
+        !self.failed().is_empty() && later.any(|request| request.is_work() && !is_during_delivery(request.id))
     }
 
     /// Returns whether the try ended with an error during which a request arrived.
@@ -264,7 +277,7 @@ impl Run {
 
     /// Returns the requests that show their run: by its number, or by the id of something that such a request created.
     pub(crate) fn marked(&self) -> Vec<u64> {
-        self.marked_by(&[&self.id, self.other_id.as_ref().unwrap_or(&self.id)])
+        self.marked_by(&self.ids().collect::<Vec<_>>())
     }
 
     /// Returns the requests that show one of these events in that way.

@@ -86,7 +86,7 @@ impl DrillOutcome {
         let last_through = through.filter_map(|result| result.run.began).max();
         let mut suspects: Vec<_> = all()
             .filter(|result| {
-                result.name != ScenarioName::BASELINE && result.run.fired && result.run.ended > last_through
+                result.name != ScenarioName::BASELINE && result.run.has_fired() && result.run.ended > last_through
             })
             .filter(|result| !result.run.requests.is_empty())
             .collect();
@@ -100,7 +100,7 @@ impl DrillOutcome {
     /// Takes out of the results the scenarios that the blockage kept from a call. They would otherwise take the blame.
     fn set_aside_blocked_runs(&mut self, call: usize, cause: &ScenarioResult) {
         let is_blocked = |result: &&ScenarioResult| {
-            let is_affected = !result.run.fired || result.run.ended > cause.run.began;
+            let is_affected = !result.run.has_fired() || result.run.ended > cause.run.began;
             let is_other = result.name != cause.name && result.name != ScenarioName::BASELINE;
             is_other && is_affected && self.arrival(result, call).is_none() && result.repeats().next().is_none()
         };

@@ -1,7 +1,7 @@
 //! How the report names a drill's scenarios and calls, and the commands that repeat them.
 
 use super::{CallName, DrillOutcome, MAX_SINGLE_CALLS};
-use crate::drill::scenario::{ScenarioName, Step};
+use crate::drill::scenario::ScenarioName;
 use crate::drill::verdict::{Doubt, Duplicate, ScenarioResult};
 
 impl DrillOutcome {
@@ -11,8 +11,7 @@ impl DrillOutcome {
             let has_late_doubt = matches!(self.doubt, Some(Doubt::Varies(_) | Doubt::Aborted(_)));
             name == ScenarioName::BASELINE && (result.is_unsteady || has_late_doubt)
         };
-        let follows_all =
-            |result: &ScenarioResult| name.scenario.has(Step::OtherEvents) && result.run.other_id.is_none();
+        let follows_all = |result: &ScenarioResult| name.scenario.has_event_between() && result.run.more_ids.is_empty();
         // A finding that has no result is about the drill as a whole.
         self.result(name).is_none_or(|result| {
             result.is_race || result.blockage.is_some() || is_of_closing_run(result) || follows_all(result)

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::DrillOutcome;
 use crate::drill::observed::{Request, Run};
-use crate::drill::scenario::ScenarioName;
+use crate::drill::scenario::{LATER_WORK, ScenarioName, Step};
 use crate::drill::verdict::{Duplicate, Effect, Judgement, ScenarioResult, state};
 
 impl DrillOutcome {
@@ -16,9 +16,11 @@ impl DrillOutcome {
         let (name, baseline) = (ScenarioName::days_pass(), &self.baseline.run);
         // Payments that the provider later also makes for the baseline are no duplicates.
         let allowed = self.payments(&baseline.requests, baseline).len() + self.payments(later, baseline).len();
-        let mut results = self.results.iter().filter(|result| result.run.other_id.is_none());
+        let mut results = self.results.iter().filter(|result| result.run.more_ids.is_empty());
         let worst = results.find_map(|result| self.collected_again(name, result, allowed));
-        self.add(worst.unwrap_or_else(|| ScenarioResult::judged(name, self.once(), baseline.clone())));
+        let mut result = worst.unwrap_or_else(|| ScenarioResult::judged(name, self.once(), baseline.clone()));
+        result.run.history.steps.push(Step::Advance(LATER_WORK));
+        self.add(result);
     }
 
     fn collected_again(&self, name: ScenarioName, source: &ScenarioResult, allowed: usize) -> Option<ScenarioResult> {
@@ -64,7 +66,7 @@ impl DrillOutcome {
             |result: &mut ScenarioResult| result.is_unfired_extended() && result.repeats().next().is_none();
         for result in self.results.extract_if(.., is_unfired) {
             // Its second fault was planned for a read of another run, or for a pause that only a busy machine had caused.
-            let was_misplanned = result.run.fired && result.name.second.is_some() && self.is_whole;
+            let was_misplanned = result.run.has_fired() && result.name.second.is_some() && self.is_whole;
             if !was_misplanned {
                 self.unfired.push(result);
             }

@@ -24,7 +24,7 @@ pub(crate) use self::decision::{Exit, Gap};
 pub(crate) use self::names::CallName;
 pub(crate) use self::network::{DirectConnections, blocked_note};
 use super::acceptance::AcceptedEntries;
-use super::observed::{NodeAdvice, Repeat, Request, Run, TryReason};
+use super::observed::{NodeAdvice, Note, Repeat, Request, Run, TryReason};
 use super::options::DrillOptions;
 use super::scenario::ScenarioName;
 use super::target::{TargetSummary, TargetTraits};
@@ -127,7 +127,7 @@ impl DrillOutcome {
         } else {
             TryReason::AfterError
         };
-        let named_baseline = options.only.iter().find(|name| **name == ScenarioName::BASELINE);
+        let named_baseline = options.spec.only.iter().find(|name| **name == ScenarioName::BASELINE);
         let mut outcome = Self {
             event: options.traits().event_name.clone(),
             direct: DirectConnections::of(options, baseline.is_async),
@@ -139,9 +139,9 @@ impl DrillOutcome {
             planned: pending.iter().chain(named_baseline).copied().collect(),
             pending,
             omitted,
-            is_whole: options.only.is_empty() && options.skip.is_empty(),
-            fails_on_lost: options.fails_on_lost,
-            hold_limit: options.hold_limit,
+            is_whole: options.spec.only.is_empty() && options.spec.skip.is_empty(),
+            fails_on_lost: options.spec.fail_on.is_some(),
+            hold_limit: options.spec.hold_limit,
             selection: options.selection(),
             date: today(),
             target: options.traits().clone(),
@@ -186,10 +186,7 @@ impl DrillOutcome {
 
     /// Lists something as not tried.
     pub(crate) fn omit(&mut self, what: &str, why: &str) {
-        let omission = (what.to_owned(), why.to_owned());
-        if !self.omitted.contains(&omission) {
-            self.omitted.push(omission);
-        }
+        self.omitted.push((what.to_owned(), why.to_owned()));
     }
 
     /// Returns why the drill could not run.
@@ -245,7 +242,10 @@ impl DrillOutcome {
             is_sweeper_prompt |= result.run.has_swept_after_failure();
         }
         for result in self.all_runs_mut() {
-            result.run.is_sweeper_prompt = is_sweeper_prompt;
+            result
+                .run
+                .notes
+                .extend(is_sweeper_prompt.then_some(Note::PromptSweeper));
             result.judge_again(&baseline);
         }
         let runs: Vec<_> = self.results.iter().map(|result| &result.run).collect();
@@ -338,7 +338,7 @@ impl DrillOutcome {
     /// Iterates over the scenarios whose fault happened as they say. The baseline is one only if the user has asked for it.
     pub(crate) fn tried_scenarios(&self) -> impl Iterator<Item = ScenarioName> {
         let results = self.results.iter();
-        let tried = results.filter(|result| result.run.fired && result.untried().is_none());
+        let tried = results.filter(|result| result.run.has_fired() && result.untried().is_none());
         let with_fault = tried
             .map(|result| result.name)
             .filter(|name| *name != ScenarioName::BASELINE);

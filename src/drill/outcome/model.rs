@@ -14,7 +14,7 @@ use crate::ledger::summary::{Category, ModelTurn};
 /// Fails if it only calls a model, or if a tool that the user has named is never offered.
 pub(crate) fn check_baseline(options: &DrillOptions, baseline: &Baseline) -> Result<(), DrillError> {
     let offered = quoted_names(turns(&baseline.run).flat_map(|(_, turn)| &turn.tools));
-    let (found, unknown): (Vec<_>, Vec<_>) = quoted_names(&options.model_tools)
+    let (found, unknown): (Vec<_>, Vec<_>) = quoted_names(&options.spec.model_tool)
         .into_iter()
         .partition(|tool| offered.contains(tool));
     // The drills of several workflow files share the flag, so each may have only some of the tools, or no agent.
@@ -61,7 +61,7 @@ pub(crate) fn assumptions(options: &DrillOptions, baseline: &Baseline) -> Vec<St
         );
     }
     let called = called_tools(&baseline.run);
-    if !options.model_tools.is_empty() && !called.is_empty() {
+    if !options.spec.model_tool.is_empty() && !called.is_empty() {
         all.push(format!("the model calls only {}", and(&called)));
     }
     all
@@ -69,7 +69,7 @@ pub(crate) fn assumptions(options: &DrillOptions, baseline: &Baseline) -> Vec<St
 
 /// Returns the model's retry and the reason why it is left out, if it is.
 pub(crate) fn omission(options: &DrillOptions, baseline: &Baseline) -> Option<(String, String)> {
-    let why = match options.model_retry {
+    let why = match !options.spec.no_model_retry {
         true => "its prompt needs {run} on a shared server",
         false => "left out by --no-model-retry",
     };

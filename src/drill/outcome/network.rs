@@ -49,14 +49,14 @@ impl DirectConnections {
         Self {
             ports: enforced.map(|firewall| firewall.ports.list()).unwrap_or_default(),
             blocked: firewall.map(|firewall| firewall.blocked()).unwrap_or_default(),
-            note: note.filter(|_| !options.is_demo).unwrap_or_default(),
+            note: note.filter(|_| !options.spec.demo).unwrap_or_default(),
         }
     }
 
     /// Returns the blocked calls that the user has not declared read-only.
     pub(crate) fn undeclared(&self, options: &DrillOptions) -> Vec<BlockedCall> {
         let is_declared = |call: &&BlockedCall| {
-            let is_read = |name: &str| is_assumed(&options.assumptions, Assumed::ReadOnly, name);
+            let is_read = |name: &str| is_assumed(&options.spec.assume, Assumed::ReadOnly, name);
             is_read(&call.to_string()) || is_read(&call.host)
         };
         self.blocked.keys().filter(|call| !is_declared(call)).cloned().collect()

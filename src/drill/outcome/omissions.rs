@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::DrillOutcome;
+use crate::drill::observed::FaultState;
 use crate::drill::scenario::{Injection, Point, Redelivery, ScenarioName};
 use crate::drill::verdict::ScenarioResult;
 
@@ -50,7 +51,7 @@ impl DrillOutcome {
         let judgements = self.results.iter().map(|result| &result.judgement);
         let mut repeats =
             judgements.flat_map(|judgement| judgement.duplicates.iter().chain(&judgement.possible_duplicates));
-        if (scenario.waits() || name.has_fault(Injection::Kill)) && repeats.any(|one| one.call == name.call) {
+        if (scenario.fault.waits() || name.has_fault(Injection::Kill)) && repeats.any(|one| one.call == name.call) {
             return Some("that call is repeated without it, too");
         }
         let is_lost_response = (scenario.point, scenario.fault) == (Point::AfterCommit, Injection::Drop);
@@ -71,7 +72,7 @@ impl DrillOutcome {
     fn is_outwaited(&self, name: ScenarioName) -> bool {
         let has_waited = |result: &ScenarioResult| {
             let is_plain = result.name.scenario.redelivery == Redelivery::AfterError;
-            result.name.call == name.call && is_plain && result.run.client_waited
+            result.name.call == name.call && is_plain && result.run.has_fault_state(FaultState::ClientWaited)
         };
         name.scenario.fault == Injection::CommitLate && self.results.iter().any(has_waited)
     }

@@ -45,7 +45,7 @@ impl DrillOutcome {
                 continue;
             }
             if earlier.repeats().any(is_own) {
-                let is_race = earlier.run.was_parallel && later.is_some_and(|later| !later.run.was_parallel);
+                let is_race = earlier.run.was_parallel() && later.is_some_and(|later| !later.run.was_parallel());
                 self.add(ScenarioResult {
                     is_confirmed: true,
                     is_unsteady: later.is_some(),

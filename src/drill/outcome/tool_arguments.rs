@@ -33,7 +33,7 @@ pub(super) fn assumption(baseline: &Baseline) -> Option<String> {
 /// Returns what the drill misses by its choice of arguments, each with the reason.
 pub(super) fn omissions(options: &DrillOptions, baseline: &Baseline) -> Vec<(String, String)> {
     let Some(choice) = &baseline.argument_choice else {
-        let untried = made_up_arguments(&baseline.run).filter(|_| options.model_arguments.is_none());
+        let untried = made_up_arguments(&baseline.run).filter(|_| options.spec.model_arguments.is_none());
         let omission = untried.map(|used| {
             let what = format!("tools {} their optional arguments", preposition(used.other()));
             (what, "its prompt needs {run} on a shared server".to_owned())

@@ -47,7 +47,7 @@ impl<'c> CallsByNode<'c> {
             point if !self.baseline.main_effect(call).matters() => is_plain_drop && point == Point::AfterCommit,
             _ if scenario.fault == Injection::Decline => self.is_last(call),
             // To a node that stops at any error, its only recipient's rejection is a call that never arrived.
-            _ if scenario.is_refusal() => {
+            _ if scenario.fault.is_refusal() => {
                 let own = &self.baseline.calls[call];
                 self.is_last(call) && (own.request.summary.changes.len() > 1 || !own.origin.ignores_status)
             }
@@ -68,7 +68,7 @@ impl<'c> CallsByNode<'c> {
 /// Returns why a scenario is left out although it is of interest elsewhere.
 pub(super) fn why_not(target: &TargetTraits, baseline: &Baseline, name: ScenarioName) -> Option<&'static str> {
     let origin = &baseline.calls[name.call?].origin;
-    let times_out = name.scenario.waits() && name.scenario.redelivery == Redelivery::AfterError;
+    let times_out = name.scenario.fault.waits() && name.scenario.redelivery == Redelivery::AfterError;
     match name.scenario.fault {
         _ if name.has_fault(Injection::Kill) && !target.resumes_after_kill => {
             Some("nothing starts the job again after a crash")

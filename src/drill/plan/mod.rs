@@ -45,7 +45,7 @@ impl Plan {
         let other_reads = reads.drain(MAX_READS.min(reads.len())..).count();
         let mut all = candidates(&sampled, &reads);
         all.retain(|name| inapplicable(options, baseline, *name).is_none());
-        let wanted = match &options.only[..] {
+        let wanted = match &options.spec.only[..] {
             [] => all
                 .into_iter()
                 .filter(|name| {
@@ -65,15 +65,15 @@ impl Plan {
                 Some(why) => plan.omit(name.last().name, why),
             }
         }
-        let is_meant =
-            options.only.contains(&ScenarioName::BASELINE) || (!options.only.is_empty() && !plan.warnings.is_empty());
+        let is_meant = options.spec.only.contains(&ScenarioName::BASELINE)
+            || (!options.spec.only.is_empty() && !plan.warnings.is_empty());
         if plan.scenarios.is_empty() && !is_meant {
             return Err(DrillError::Workflow("--skip leaves no scenario to run".to_owned()));
         }
         if target.tick_interval.or(target.sweep_interval).is_some() && !options.may_advance_clock() {
             plan.omit("the time between two ticks", NEEDS_CLOCK);
         }
-        if !options.only.is_empty() {
+        if !options.spec.only.is_empty() {
             plan.omit("all other scenarios", "left out by --only");
             return Ok(plan);
         }
@@ -95,10 +95,7 @@ impl Plan {
     }
 
     fn omit(&mut self, what: &str, why: &str) {
-        let omission = (what.to_owned(), why.to_owned());
-        if !self.omitted.contains(&omission) {
-            self.omitted.push(omission);
-        }
+        self.omitted.push((what.to_owned(), why.to_owned()));
     }
 }
 
@@ -107,7 +104,7 @@ pub(crate) fn why_left_out(options: &DrillOptions, baseline: &Baseline, name: Sc
     if options.skips(name) {
         return Some("left out by --skip");
     }
-    let goes_by_node = options.traits().is_hosted() && options.only.is_empty();
+    let goes_by_node = options.traits().is_hosted() && options.spec.only.is_empty();
     let of_node = || by_node::why_not(options.traits(), baseline, name).filter(|_| goes_by_node);
     impossible(options, baseline, name).or_else(of_node)
 }
@@ -154,7 +151,7 @@ fn expanded(name: ScenarioName, all: &[ScenarioName]) -> Vec<ScenarioName> {
     let candidates: Vec<_> = match name.scenario.subject {
         Subject::Recovery => {
             let is_plain = |first: &ScenarioName| {
-                matches!(first.scenario.fault, Injection::Drop | Injection::None) || first.scenario.is_refusal()
+                matches!(first.scenario.fault, Injection::Drop | Injection::None) || first.scenario.fault.is_refusal()
             };
             let firsts = all
                 .filter(is_plain)

@@ -1,7 +1,7 @@
 //! Why a scenario makes no sense for a workflow, or cannot run in a drill.
 
 use crate::drill::options::DrillOptions;
-use crate::drill::scenario::{Applies, Injection, Point, Redelivery, Scenario, ScenarioName, Step, Subject};
+use crate::drill::scenario::{Applies, Injection, Place, Redelivery, Scenario, ScenarioName, Subject};
 use crate::drill::verdict::Baseline;
 use crate::drill::wording::counted;
 use crate::ledger::summary::Transport;
@@ -18,7 +18,7 @@ pub(super) fn inapplicable(options: &DrillOptions, baseline: &Baseline, name: Sc
         return Some(format!("the workflow makes {}", counted(baseline.reads.len(), "read")));
     }
     let calls = baseline.calls.len();
-    if name.scenario.point == Point::NextCall && name.faulted_call() == Some(calls) {
+    if name.scenario.place == Some(Place::Call(1)) && name.faulted_call() == Some(calls) {
         return Some("no call follows that one".to_owned());
     }
     let Some(call) = baseline.calls.get(name.faulted_call()?) else {
@@ -48,11 +48,11 @@ pub(super) fn inapplicable(options: &DrillOptions, baseline: &Baseline, name: Sc
 /// Returns why this drill cannot run a scenario.
 pub(super) fn impossible(options: &DrillOptions, baseline: &Baseline, name: ScenarioName) -> Option<&'static str> {
     let (Scenario { fault, redelivery, .. }, target) = (name.scenario, options.traits());
-    if name.scenario.has(Step::DaysPass) {
+    if name.scenario.lets_days_pass() {
         return (!options.may_advance_clock()).then_some(NEEDS_CLOCK);
     }
     if options.only_warns(name) {
-        return (options.once && *redelivery != Redelivery::Concurrent).then_some("left out by --once");
+        return (options.spec.once && *redelivery != Redelivery::Concurrent).then_some("left out by --once");
     }
     let is_repeat = *fault == Injection::None && matches!(redelivery, Redelivery::Always(_));
     let is_only_redelivery = is_repeat || *redelivery == Redelivery::WhileHeld;
@@ -70,13 +70,13 @@ pub(super) fn impossible(options: &DrillOptions, baseline: &Baseline, name: Scen
     if kills_command && !(target.is_command() && name.faulted_call().is_some_and(is_own_call)) {
         return Some("needs --worker-kill, a command that kills your server or worker");
     }
-    (options.once && (is_only_redelivery || kills_command)).then_some("left out by --once")
+    (options.spec.once && (is_only_redelivery || kills_command)).then_some("left out by --once")
 }
 
 /// Returns why a scenario cannot have the other event that it needs.
 fn lacks_other_event(options: &DrillOptions, baseline: &Baseline, scenario: &Scenario) -> Option<&'static str> {
     let (target, is_concurrent) = (options.traits(), scenario.has_two_events());
-    if !is_concurrent && !scenario.has(Step::OtherEvents) {
+    if !is_concurrent && !scenario.has_event_between() {
         None
     } else if !target.can_come_twice {
         Some("its trigger sends one event at a time")

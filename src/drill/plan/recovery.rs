@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use crate::drill::observed::{CallOrigin, Request, Run};
 use crate::drill::options::DrillOptions;
-use crate::drill::scenario::{Injection, ScenarioName, Subject, scenarios_for};
+use crate::drill::scenario::{Injection, Point, ScenarioName, Subject, scenarios_for};
 use crate::drill::verdict::state::{Shape, request_shape, request_signature};
-use crate::drill::verdict::{Baseline, ScenarioResult, Signature, Verdict};
+use crate::drill::verdict::{Baseline, Effect, ScenarioResult, Signature, Verdict, judge};
 
 /// The shortest time between two requests in which a kill can be placed.
 const MIN_PAUSE: Duration = Duration::from_millis(100);
@@ -42,28 +42,23 @@ pub(crate) struct Pause {
 }
 
 impl Recovery {
-    /// Returns where a fault of this kind can follow in a scenario, if anywhere.
-    pub(crate) fn find(
-        options: &DrillOptions,
-        baseline: &Baseline,
-        first: &ScenarioResult,
-        fault: Injection,
-    ) -> Option<Self> {
-        let run = &first.run;
-        let begins_after = match first.name.scenario.fault {
-            Injection::None => run.tries.get(1)?.after,
-            _ => *run.failed.first()?,
+    /// Returns where a fault of this kind can follow in a run, if anywhere.
+    pub(crate) fn find(options: &DrillOptions, baseline: &Baseline, run: &Run, fault: Injection) -> Option<Self> {
+        let begins_after = match run.faults.is_empty() {
+            true => run.tries.get(1)?.after,
+            false => *run.failed().first()?,
         };
         if fault == Injection::Kill {
-            let pause = pause(baseline, first)?;
+            let pause = Some(pause(baseline, run)?);
             return Some(Self {
-                pause: Some(pause),
+                pause,
                 ..Self::default()
             });
         }
-        let is_target = |request: &Request| match fault {
-            Injection::FailRead => request.is_read() && is_own_read(options, baseline, request),
-            _ => is_recovery_call(baseline, first, request),
+        let extras = (fault != Injection::FailRead).then(|| judge(baseline, run).extras);
+        let is_target = |request: &Request| match &extras {
+            None => request.is_read() && is_own_read(options, baseline, request),
+            Some(extras) => is_recovery_call(baseline, run, extras, request),
         };
         let (mut recovery, marked) = (Self::default(), run.marked());
         let requests = || run.requests.iter().chain(&run.unowned_reads);
@@ -89,6 +84,10 @@ impl Recovery {
         (!recovery.targets.is_empty()).then_some(recovery)
     }
 
+    pub(crate) fn requests(&self) -> impl Iterator<Item = &Request> {
+        self.targets.iter().map(|target| &*target.request)
+    }
+
     /// Returns the index of the target that a request of another run is, if it resembles no other request more.
     pub(crate) fn target_of(&self, request: &Request, run: &str) -> Option<usize> {
         let signature = request_signature(request, run);
@@ -106,25 +105,26 @@ pub(super) fn is_own_read(options: &DrillOptions, baseline: &Baseline, request: 
 }
 
 /// Returns whether only the failure caused a write: an alert, a refund, a call to a second provider, or a new try after a refusal.
-fn is_recovery_call(baseline: &Baseline, first: &ScenarioResult, request: &Request) -> bool {
-    let mut extras = first.judgement.extras.iter().filter(|extra| extra.matters());
+fn is_recovery_call(baseline: &Baseline, run: &Run, extras: &[Effect], request: &Request) -> bool {
+    let mut extras = extras.iter().filter(|extra| extra.matters());
     let is_unknown = !baseline.calls.iter().any(|call| call.request.is_like(request));
-    let refused = first.name.call.filter(|_| first.name.scenario.is_refusal());
-    let is_new_try = refused.is_some_and(|call| baseline.is_try_of(call, request, &first.run.id));
+    let refused = run.failed_call().filter(|(_, fault)| fault.kind.is_refusal());
+    let is_new_try = refused.is_some_and(|(call, _)| baseline.is_try_of(call, request, &run.id));
     request.wrote() && (is_unknown || is_new_try || extras.any(|extra| extra.request.id == request.id))
 }
 
-fn pause(baseline: &Baseline, first: &ScenarioResult) -> Option<Pause> {
-    let (run, call): (&Run, _) = (&first.run, &baseline.calls[first.name.call?]);
+fn pause(baseline: &Baseline, run: &Run) -> Option<Pause> {
+    let (number, fault) = run.failed_call()?;
+    let call = &baseline.calls[number];
     // A node does nothing between its own tries, so a kill there is one at its call.
     if call.origin.nodes.iter().any(|node| node.retries) {
         return None;
     }
     // Before anything has taken effect, a crash leaves nothing to repeat.
-    if first.name.call == Some(0) && !first.name.scenario.commits() {
+    if number == 0 && fault.point == Point::BeforeCommit {
         return None;
     }
-    let failed = *run.failed.first()?;
+    let failed = *run.failed().first()?;
     let is_in_try =
         |request: &&Arc<Request>| request.id >= failed && run.try_number(request.id) == run.try_number(failed);
     let requests: Vec<_> = run.requests.iter().filter(is_in_try).collect();
@@ -160,14 +160,14 @@ pub(crate) fn second_faults(
     for second in scenarios_for(Subject::Recovery) {
         let mut tried = BTreeSet::new();
         for first in firsts.iter().filter(|first| first.name.scenario.can_precede(second)) {
-            let Some(recovery) = Recovery::find(options, baseline, first, second.fault) else {
+            let Some(recovery) = Recovery::find(options, baseline, &first.run, second.fault) else {
                 continue;
             };
             let name = first.name;
             let place = (
                 name.call,
                 name.read,
-                name.scenario.is_refusal() || (second.fault == Injection::Kill && !name.scenario.commits()),
+                name.scenario.fault.is_refusal() || (second.fault == Injection::Kill && !name.scenario.commits()),
                 name == ScenarioName::BASELINE,
             );
             let shapes = recovery.targets.iter().map(|target| Some(target.shape.clone()));

@@ -110,6 +110,7 @@ fn cell(outcome: &DrillOutcome, result: &ScenarioResult) -> Value {
         "call": name.call.map(|call| call + 1),
         "read": name.read.map(|read| read + 1),
         "fault": name.faults(),
+        "steps": result.run.history.to_string(),
         "verdict": verdict_name(result.verdict(), !judgement.duplicates.is_empty()),
         "review": result.verdict() == Verdict::Review,
         "count": name.call.map(|call| judgement.counts[call]),
@@ -118,7 +119,7 @@ fn cell(outcome: &DrillOutcome, result: &ScenarioResult) -> Value {
         "note": note(outcome, result),
         "failed": result.verdict() == Verdict::Duplicate,
         "unsteady": result.is_unsteady,
-        "tried": result.run.fired && result.untried().is_none(),
+        "tried": result.run.has_fired() && result.untried().is_none(),
         "again": own.or(judgement.duplicates.first()).map(|duplicate| evidence(outcome, result, duplicate)),
         "repeat": outcome.repeat(name),
     })

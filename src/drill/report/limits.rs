@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use crate::drill::assumption::{Assumed, is_assumed};
-use crate::drill::options::duration_text;
+use crate::drill::observed::FaultState;
 use crate::drill::outcome::{CallName, DrillOutcome};
 use crate::drill::runner::OTHER_KEY_TRIES;
 use crate::drill::scenario::ScenarioName;
-use crate::drill::verdict::{Doubt, Effect, OpenCalls, ScenarioResult, Untried, Verdict, masked};
+use crate::drill::verdict::{Doubt, Effect, OpenCalls, ScenarioResult, Verdict, masked};
 use crate::drill::wording::{and, distinct, time_span};
+use crate::duration;
 use crate::ledger::Outcome;
 use crate::ledger::summary::Category;
 
@@ -97,7 +98,9 @@ fn repeated_alerts(outcome: &DrillOutcome) -> Option<String> {
                 .extras
                 .iter()
                 .filter(|other| other.request.id > lost.request.id);
-            run.second_faults.contains(&lost.request.id) && lost.adds_up() && later.any(|other| other.equals(lost))
+            run.touched_in_recovery().contains(&lost.request.id)
+                && lost.adds_up()
+                && later.any(|other| other.equals(lost))
         };
         let repeated = judgement.extras.iter().filter(is_repeated);
         repeated.map(|alert| CallName::of_effect(alert, &run.id).phrase())
@@ -152,33 +155,33 @@ pub(crate) fn omissions(outcome: &DrillOutcome) -> Vec<String> {
     let omitted: Vec<_> = outcome.omitted.iter().cloned().chain(unfired).collect();
     let reasons = distinct(omitted.iter().map(|(_, why)| why.clone()));
     let of_reason = |reason: &String| {
-        let names = omitted
-            .iter()
-            .filter(|(_, why)| why == reason)
-            .map(|(what, _)| what.as_str());
-        format!("{} ({reason})", names.collect::<Vec<_>>().join(", "))
+        let names = omitted.iter().filter(|(_, why)| why == reason);
+        format!(
+            "{} ({reason})",
+            distinct(names.map(|(what, _)| what.clone())).join(", ")
+        )
     };
     let any = |is: &dyn Fn(&ScenarioResult) -> bool| outcome.results.iter().any(is);
-    let is_untried = |why: Untried| any(&|result| result.untried() == Some(why));
-    let limit = duration_text(outcome.hold_limit);
+    let is_untried = |why: FaultState| any(&|result| result.untried() == Some(why));
+    let limit = duration::text(outcome.hold_limit);
     let listed = |names: &[ScenarioName]| and(&names.iter().map(ToString::to_string).collect::<Vec<_>>());
     let more = [
         (!outcome.unreached.is_empty())
             .then(|| format!("{} (no event reached it; --reach NODE tries)", and(&outcome.unreached))),
-        any(&|result| result.run.failed.len() >= OTHER_KEY_TRIES)
+        any(&|result| result.run.failed().len() >= OTHER_KEY_TRIES)
             .then(|| format!("an outage of more than {OTHER_KEY_TRIES} tries (let the client give up sooner)")),
         (!outcome.pending.is_empty()).then(|| format!("{} (the drill ended early)", listed(&outcome.pending))),
         (!outcome.blocked.is_empty()).then(|| {
             let (names, event) = (listed(&outcome.blocked), &outcome.event);
             format!("{names} (no {event} got through any more; repair that first)")
         }),
-        is_untried(Untried::ClientWaited)
+        is_untried(FaultState::ClientWaited)
             .then(|| format!("a client timeout (it waits over {limit}; shorten its timeout, or raise --hold-limit)")),
-        is_untried(Untried::ClientLeft)
+        is_untried(FaultState::ClientLeft)
             .then(|| "the event again during a call (the client gave up first; lower --hold-limit)".to_owned()),
-        is_untried(Untried::SurvivedKill)
+        is_untried(FaultState::SurvivedKill)
             .then(|| "killing the process that makes the calls (needs --worker-kill)".to_owned()),
-        is_untried(Untried::LandedEarly).then(|| {
+        is_untried(FaultState::LandedEarly).then(|| {
             "a commit after the sweeper has looked (the client kept retrying until it landed; raise --hold-limit)"
                 .to_owned()
         }),

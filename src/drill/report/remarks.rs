@@ -2,11 +2,11 @@
 
 use super::limits::{assumptions, omissions};
 use crate::drill::findings::capitalized;
-use crate::drill::options::duration_text;
 use crate::drill::outcome::{CallName, DrillOutcome, network};
 use crate::drill::scenario::{Redelivery, ScenarioName};
 use crate::drill::verdict::{Doubt, ScenarioResult, Verdict, judge_baseline, like_payments};
 use crate::drill::wording::{and, counted, distinct, in_quotes, times};
+use crate::duration;
 use crate::ledger::summary::Category;
 use crate::terminal::printable;
 
@@ -186,7 +186,7 @@ fn costs(outcome: &DrillOutcome) -> Vec<String> {
 fn tried(outcome: &DrillOutcome) -> String {
     let (calls, done) = (outcome.names.len(), outcome.tried());
     let watched = match outcome.quiet {
-        Some(quiet) => format!("Watched until no call had come for {}", duration_text(quiet)),
+        Some(quiet) => format!("Watched until no call had come for {}", duration::text(quiet)),
         None if outcome.target.is_hosted() => "Watched until all executions had ended".to_owned(),
         None => "Watched until its processes ended".to_owned(),
     };

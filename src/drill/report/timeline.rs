@@ -26,7 +26,7 @@ pub(super) fn write_timeline(outcome: &DrillOutcome, result: &ScenarioResult, pa
         .take(MAX_CALLS / 2);
     let extras = judgement.extras.iter().map(|extra| extra.request.id);
     let around = run
-        .touched
+        .touched()
         .first()
         .map(|id| run.requests.partition_point(|request| request.id < *id));
     let near = run
@@ -35,9 +35,8 @@ pub(super) fn write_timeline(outcome: &DrillOutcome, result: &ScenarioResult, pa
         .skip(around.unwrap_or_default().saturating_sub(1))
         .map(|request| request.id);
     let shown: Vec<_> = run
-        .failed
-        .iter()
-        .copied()
+        .failed()
+        .into_iter()
         .take(3)
         .chain(pairs)
         .chain(extras)
@@ -48,7 +47,7 @@ pub(super) fn write_timeline(outcome: &DrillOutcome, result: &ScenarioResult, pa
     let mut tries = run
         .tries
         .iter()
-        .filter(|one| one.reason != TryReason::First || one.is_other)
+        .filter(|one| one.reason != TryReason::First || one.job > 0)
         .peekable();
     let mut hidden = 0;
     let write_hidden = |hidden: &mut usize, page: &mut String| {
@@ -75,7 +74,7 @@ pub(super) fn write_timeline(outcome: &DrillOutcome, result: &ScenarioResult, pa
             .arrived
             .zip(begun)
             .map_or(0.0, |(at, begun)| (at - begun).as_seconds_f64());
-        let (arrived, done, answered, words) = course(request, run.failed.contains(&request.id));
+        let (arrived, done, answered, words) = course(request, run.failed().contains(&request.id));
         let class = if repeats.contains(&request.id) {
             "call again"
         } else {

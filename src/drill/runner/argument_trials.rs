@@ -36,7 +36,7 @@ pub(super) async fn run_without_fault(
     pace: Pace,
 ) -> Result<Run, DrillError> {
     let options = session.options;
-    if std::mem::replace(&mut session.argument_trials().has_begun, true) || options.model_arguments.is_some() {
+    if std::mem::replace(&mut session.argument_trials().has_begun, true) || options.spec.model_arguments.is_some() {
         return execute(session, baseline, ScenarioName::BASELINE, pace).await;
     }
     let (first, mut usual_rejections) = try_current(session, baseline, pace).await?;
@@ -52,7 +52,7 @@ pub(super) async fn run_without_fault(
     // The first event may do more than any later one, such as to welcome a customer, so it is no fair rival.
     if first.has_succeeded() && other.has_succeeded() {
         session.argument_trials().current = Some(first.arguments);
-        let known = Baseline::new(first.run.clone(), &first.run, &options.assumptions);
+        let known = Baseline::new(first.run.clone(), &first.run, &options.spec.assume);
         let rejections;
         (usual, rejections) = try_current(session, &known, pace).await?;
         usual.unseen.clone_from(&first.unseen);
@@ -62,7 +62,7 @@ pub(super) async fn run_without_fault(
         }
     }
     (usual.arguments, other.arguments) = (first.arguments, first.arguments.other());
-    let mut choice = ArgumentChoice::between(&usual, &other, &options.assumptions);
+    let mut choice = ArgumentChoice::between(&usual, &other, &options.spec.assume);
     let is_usual = choice.arguments == first.arguments;
     let chosen = if is_usual { &usual } else { &other };
     choice.other.unseen.retain(|call| !chosen.unseen.contains(call));
@@ -75,7 +75,7 @@ pub(super) async fn run_without_fault(
     if is_usual {
         return Ok(first.run);
     }
-    trials.only_at_first = first.only_at_first(&[&usual, &other], &options.assumptions);
+    trials.only_at_first = first.only_at_first(&[&usual, &other], &options.spec.assume);
     Ok(other.run)
 }
 

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::client::{ClientError, SuiteClient};
 use crate::drill::observed::Run;
-use crate::drill::options::duration_text;
+use crate::duration;
 
 /// Advances the clock of each scope that a run has called, and returns when the work that became due is done.
 pub(super) async fn advance(client: &SuiteClient, run: &Run, by: Duration) -> Result<(), ClientError> {
@@ -16,7 +16,7 @@ pub(super) async fn advance(client: &SuiteClient, run: &Run, by: Duration) -> Re
     for scope in scopes {
         let mut client = client.clone();
         client.scope = Some(scope.clone());
-        let body = json!({"advance": duration_text(by)});
+        let body = json!({"advance": duration::text(by)});
         client.call(Method::POST, "/_clock", Some(&body)).await?;
     }
     Ok(())

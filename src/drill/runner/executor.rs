@@ -15,15 +15,15 @@ use tokio::time::Instant;
 use self::delivery::next_event;
 use super::clock;
 use super::faulting::FaultDriver;
-use super::history::History;
+use super::playback::Playback;
 use super::session::{Pace, Session};
 use crate::client::ClientError;
 use crate::drill::error::DrillError;
-use crate::drill::observed::{Request, Run, RunFailure, TriggerEnd};
+use crate::drill::observed::{Note, Request, Run, RunFailure, TriggerEnd, TryReason};
 use crate::drill::plan::Recovery;
-use crate::drill::scenario::{LATER_WORK, Point, Redelivery, ScenarioName, Step};
-use crate::drill::target::{ProcessTree, RunNotes, RunSetup};
-use crate::drill::verdict::{Baseline, ScenarioResult};
+use crate::drill::scenario::{History, LATER_WORK, Place, ScenarioName, Step};
+use crate::drill::target::{ProcessTree, RunSetup};
+use crate::drill::verdict::Baseline;
 
 /// How long nothing must come when nothing is expected, if each call shows its run. A later call still counts for the right run.
 const SHORT_QUIET: Duration = Duration::from_millis(200);
@@ -50,12 +50,15 @@ impl From<DrillError> for Interruption {
     }
 }
 
-/// Returns what a scenario needs of the target.
-fn run_setup(baseline: &Baseline, name: ScenarioName) -> RunSetup {
-    let node = name.call.and_then(|call| baseline.calls[call].origin.nodes.last());
-    match (name.scenario.redelivery, node) {
-        (Redelivery::Concurrent, _) => RunSetup::Concurrent,
-        (Redelivery::AfterError, Some(node)) if name.scenario.waits() => RunSetup::ShortTimeout(node.name.clone()),
+/// Returns what a history needs of the target.
+fn run_setup(baseline: &Baseline, history: &History) -> RunSetup {
+    let waiting_node = history.faults().find_map(|fault| match fault.place {
+        Place::Call(call) if fault.kind.waits() => baseline.calls[call].origin.nodes.last(),
+        _ => None,
+    });
+    match waiting_node {
+        _ if history.is_concurrent() => RunSetup::Concurrent,
+        Some(node) if !history.redelivers_while_held() => RunSetup::ShortTimeout(node.name.clone()),
         _ => RunSetup::Plain,
     }
 }
@@ -71,64 +74,67 @@ pub(crate) fn execute<'s>(
     name: ScenarioName,
     pace: Pace,
 ) -> BoxFuture<'s, Result<Run, DrillError>> {
-    // Boxed, because the check of a restarted worker is a run within a run.
-    Box::pin(play(session, baseline, History::new(name), pace))
+    play(session, baseline, session.options.history(name).into(), pace)
 }
 
 /// Plays a history, step by step.
-pub(super) async fn play(
-    session: &Session<'_>,
-    baseline: &Baseline,
-    mut history: History,
+pub(super) fn play<'s>(
+    session: &'s Session<'s>,
+    baseline: &'s Baseline,
+    playback: Playback,
     pace: Pace,
-) -> Result<Run, DrillError> {
-    let name = history.name;
-    if session.options.stop.is_cancelled() {
-        return Err(DrillError::Stopped);
-    }
-    if let (Some(second), None) = (name.second, &history.recovery) {
-        let first = name.with_second(None);
-        let first = ScenarioResult::new(baseline, first, execute(session, baseline, first, pace).await?);
-        history.recovery = Recovery::find(session.options, baseline, &first, second.fault);
-        if history.recovery.is_none() {
-            return Ok(first.run);
+) -> BoxFuture<'s, Result<Run, DrillError>> {
+    // Boxed, because a run may need another: to find its recovery, or to check a restarted worker.
+    Box::pin(async move {
+        let Playback {
+            history,
+            mut recovery,
+            earlier,
+        } = playback;
+        if session.options.stop.is_cancelled() {
+            return Err(DrillError::Stopped);
         }
-    }
-    let run = match history.earlier {
-        Some(earlier) => earlier,
-        None => new_run(session, name).await?,
-    };
-    let index = session.recorder.lock().begin(&run, name == ScenarioName::BASELINE);
-    let mut execution = Execution {
-        session,
-        baseline,
-        name,
-        pace,
-        index,
-        run,
-        faults: FaultDriver::new(session, baseline, name, index, pace.hold_limit, history.recovery),
-        running: FuturesUnordered::new(),
-        trees: Vec::new(),
-        begun: Instant::now(),
-        deadline: Instant::now() + session.options.timeout,
-        boundary: None,
-        known_wait: None,
-        notes: RunNotes::default(),
-    };
-    let result = execution.perform(&history.steps).await;
-    session.keep_rejections().await?;
-    execution.finish(result).await
+        if let (Some(fault), None) = (history.fault_in_recovery(), &recovery) {
+            let rehearsal = play(session, baseline, history.clone().without_recovery().into(), pace).await?;
+            recovery = Recovery::find(session.options, baseline, &rehearsal, fault.kind);
+            if recovery.is_none() {
+                return Ok(rehearsal.with_history(history));
+            }
+        }
+        let (run, played) = match earlier {
+            Some(earlier) => earlier,
+            None => (new_run(session, &history).await?, 0),
+        };
+        let index = session.recorder.lock().begin(&run, history.is_baseline());
+        let mut execution = Execution {
+            session,
+            baseline,
+            pace,
+            index,
+            run: run.with_history(history.clone()),
+            faults: FaultDriver::new(session, baseline, index, pace.hold_limit),
+            running: FuturesUnordered::new(),
+            trees: Vec::new(),
+            begun: Instant::now(),
+            deadline: Instant::now() + session.options.spec.timeout,
+            boundary: None,
+            known_wait: None,
+            notes: Vec::new(),
+        };
+        let result = execution.perform(&history.steps[played..], recovery.as_ref()).await;
+        session.keep_rejections().await?;
+        execution.finish(result).await
+    })
 }
 
-async fn new_run(session: &Session<'_>, name: ScenarioName) -> Result<Run, ClientError> {
+async fn new_run(session: &Session<'_>, history: &History) -> Result<Run, ClientError> {
     let mut run = Run {
-        id: next_event(session, name == ScenarioName::BASELINE).await?,
-        fired: !name.has_number(),
+        id: next_event(session, history.is_baseline()).await?,
         began: Some(Instant::now().into_std()),
         ..Run::default()
     };
-    if name.scenario.has_two_events() || name.scenario.has(Step::OtherEvents) {
-        run.other_id = Some(next_event(session, false).await?);
+    for _ in 1..history.jobs() {
+        run.more_ids.push(next_event(session, false).await?);
     }
     Ok(run)
 }
@@ -137,7 +143,6 @@ async fn new_run(session: &Session<'_>, name: ScenarioName) -> Result<Run, Clien
 struct Execution<'s> {
     session: &'s Session<'s>,
     baseline: &'s Baseline,
-    name: ScenarioName,
     pace: Pace,
     index: usize,
     run: Run,
@@ -153,48 +158,47 @@ struct Execution<'s> {
     /// The quiet time that was needed after the event of this moment.
     known_wait: Option<(Instant, bool, Duration)>,
     /// What the target saw when it was last idle.
-    notes: RunNotes,
+    notes: Vec<Note>,
 }
 
 impl Execution<'_> {
-    async fn perform(&mut self, steps: &[Step]) -> Result<(), Interruption> {
-        let target = &self.session.options.target;
-        target.begin(&self.run.id, run_setup(self.baseline, self.name)).await?;
+    async fn perform(&mut self, steps: &[Step], recovery: Option<&Recovery>) -> Result<(), Interruption> {
+        let options = self.session.options;
+        options
+            .target
+            .begin(&self.run.id, run_setup(self.baseline, &self.run.history))
+            .await?;
         self.begun = Instant::now();
         for step in steps {
             match *step {
-                Step::Fault(Point::Recovery, _) => self.faults.arm_second().await?,
-                Step::Fault(..) => self.faults.arm(&self.run).await?,
-                Step::Deliver(delivery) => self.deliver(delivery).await?,
-                Step::OtherEvents => self.deliver_other().await?,
-                Step::Redeliver(redelivery) => self.redeliver(redelivery).await?,
+                Step::Fault(fault) => self.faults.arm(fault, recovery, &self.run).await?,
+                Step::Start { job } => self.start(TryReason::First, job),
+                Step::Deliver { job, trigger } => self.deliver(job, trigger).await?,
+                Step::Redeliver { job, when } => self.redeliver(job, when).await?,
+                Step::Advance(time) => self.advance(time).await?,
                 Step::Sweep => self.sweep_and_tick().await?,
-                // All runs share that step, so the scheduler takes it.
-                Step::DaysPass => {}
             }
-            self.faults.end_outages(&self.run);
+            self.faults.end_outages();
         }
         self.settle(true).await?;
-        Ok(self.let_days_pass_before_reset().await?)
-    }
-
-    /// Lets the providers do their later work now, if the next run begins with a reset.
-    async fn let_days_pass_before_reset(&mut self) -> Result<(), ClientError> {
-        let Session { options, recorder, .. } = self.session;
+        // If the next run begins with a reset, the providers must do their later work now.
         let is_wanted = options.wants(ScenarioName::days_pass()) && options.may_advance_clock();
         if self.session.resets() && is_wanted && self.pace.may_advance_clock && self.run.may_cause_later_work() {
-            clock::advance(&options.client, &self.run, LATER_WORK).await?;
-            recorder.catch_up().await?;
+            self.advance(LATER_WORK).await?;
         }
         Ok(())
+    }
+
+    async fn advance(&mut self, time: Duration) -> Result<(), ClientError> {
+        clock::advance(&self.session.options.client, &self.run, time).await?;
+        self.session.recorder.catch_up().await
     }
 
     /// Leaves no rule behind, and after an interruption no process either.
     async fn finish(mut self, result: Result<(), Interruption>) -> Result<Run, DrillError> {
         self.trees.retain(|tree| result.is_ok() && tree.is_running());
-        self.run.sweeper_alerted = self.notes.sweeper_alerted;
-        self.run.has_detached_failure = self.notes.has_detached_failure;
-        self.run.left_processes = !self.trees.is_empty();
+        self.run.notes.extend(self.notes);
+        self.run.notes.extend(self.trees.first().map(|_| Note::LeftProcesses));
         self.run.ended = Some(Instant::now().into_std());
         self.session.keep_until_end(self.trees);
         let disarmed = self.faults.disarm().await;
@@ -209,11 +213,13 @@ impl Execution<'_> {
         let boundary = self.boundary.unwrap_or(self.run.ended_after);
         let mut late = self.run.requests.iter().filter(|request| request.id > boundary);
         // After a fault, a late call may be a retry, which says nothing about the baseline.
-        let counts = |request: &Arc<Request>| match self.name == ScenarioName::BASELINE {
+        let counts = |request: &Arc<Request>| match self.run.history.is_baseline() {
             true => request.wrote(),
-            false => self.run.touched.first() == Some(&request.id),
+            false => self.run.touched().first() == Some(&request.id),
         };
-        self.run.outlived_trigger |= !self.session.options.traits().is_hosted() && late.any(counts);
+        if !self.session.options.traits().is_hosted() && late.any(counts) {
+            self.run.notes.insert(Note::OutlivedTrigger);
+        }
         Ok(disarmed.map(|()| self.run)?)
     }
 }

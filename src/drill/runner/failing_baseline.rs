@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use super::executor::play;
-use super::history::History;
 use super::other_scopes;
+use super::playback::Playback;
 use super::preparation::complete_baseline;
 use super::session::{Pace, Session};
 use crate::drill::error::DrillError;
 use crate::drill::observed::{Run, TryReason};
 use crate::drill::outcome::{CallName, DirectConnections, DrillOutcome};
-use crate::drill::scenario::{Redelivery, ScenarioName, Step};
+use crate::drill::scenario::{History, Step, When};
 use crate::drill::verdict::{Baseline, Verdict, unmodelled};
 use crate::drill::wording::{and, distinct};
 
@@ -26,7 +26,7 @@ pub(super) async fn outcome(session: &Session<'_>, pace: Pace, error: DrillError
         return Err(other_scopes::explain(session, error).await);
     };
     let first = own_calls(failed.clone(), options.is_private);
-    let mut baseline = Baseline::new(first.clone(), &first, &options.assumptions);
+    let mut baseline = Baseline::new(first.clone(), &first, &options.spec.assume);
     let effects = baseline.expected.iter().map(|expected| &expected.effect);
     let done = effects.filter(|effect| effect.matters());
     let done = distinct(done.map(|effect| CallName::of_effect(effect, &first.id).phrase()));
@@ -37,13 +37,14 @@ pub(super) async fn outcome(session: &Session<'_>, pace: Pace, error: DrillError
     if !options.redelivers() || may_fail_only_here(session, &failed).await? {
         return Err(error);
     }
-    let history = History {
-        steps: vec![Step::Redeliver(Redelivery::AfterError)],
-        earlier: Some(failed),
-        ..History::new(ScenarioName::BASELINE)
+    let (job, when) = (0, When::AfterError);
+    let steps = vec![Step::deliver(job), Step::Redeliver { job, when }];
+    let playback = Playback {
+        earlier: Some((failed, 1)),
+        ..History { steps }.into()
     };
     // Without a baseline to compare with, the run waits for the whole quiet time.
-    let redelivered = play(session, &Baseline::default(), history, pace).await?;
+    let redelivered = play(session, &Baseline::default(), playback, pace).await?;
     if !redelivered.has_try(TryReason::AfterError) {
         return Err(error);
     }

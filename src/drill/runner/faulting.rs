@@ -1,4 +1,4 @@
-//! Applies a scenario's faults to the held requests of one run.
+//! Applies the faults of a history to the held requests of its run, and logs what they meet.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,16 +7,15 @@ use http::Method;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::history::rejected_at_envelope;
-use super::injector::{AFTER_COMMIT, BEFORE_COMMIT, Injector, first_rules, operation_rule};
+use super::injector::Injector;
 use super::recorder::Hold;
-use super::second_fault::SecondFault;
+use super::rules::rejected_at_envelope;
 use super::session::Session;
 use crate::client::ClientError;
-use crate::drill::observed::{Request, Run, TryReason};
-use crate::drill::options::HOLD_LIMIT;
+use crate::drill::observed::{FaultState, Request, Run, TryReason};
 use crate::drill::plan::Recovery;
-use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
+use crate::drill::scenario::{Fault, Injection, Place};
+use crate::drill::spec::HOLD_LIMIT;
 use crate::drill::verdict::Baseline;
 use crate::ledger::summary::Action;
 
@@ -32,32 +31,33 @@ const REDELIVERIES: [f32; 5] = [0.2, 0.4, 0.6, 0.8, 0.95];
 /// What a fault needs from whoever runs the workflow.
 #[derive(Debug)]
 pub(crate) enum Demand {
-    /// Kill the process that waits for this request.
-    Kill(u64),
-    KillInPause,
-    Redeliver,
+    /// Kill the process for this fault. It waits for a held request, or else before its retry.
+    Kill {
+        fault: usize,
+        held: Option<u64>,
+    },
+    Redeliver {
+        job: usize,
+    },
 }
 
-/// The faults of one run.
+/// The faults of one run. Each is known by its index, which is the same in the run's log.
 #[derive(Debug)]
 pub(crate) struct FaultDriver<'s> {
     session: &'s Session<'s>,
     baseline: &'s Baseline,
-    name: ScenarioName,
     run: usize,
     hold_limit: Duration,
-    injector: Injector<'s>,
-    second: Option<SecondFault>,
-    /// The ids of the installed rules, of which so many are those of the first fault.
-    rules: Vec<String>,
-    first_rules: usize,
+    injectors: Vec<Injector<'s>>,
     held: Vec<HeldRequest>,
-    redeliveries: usize,
+    /// The jobs whose event comes again while one of their calls is held.
+    pub(super) redelivered_jobs: Vec<usize>,
     missed_alignments: u32,
 }
 
 #[derive(Debug)]
 struct HeldRequest {
+    fault: usize,
     hold: String,
     request: Arc<Request>,
     /// The positions in the baseline of the requests that it may be.
@@ -66,75 +66,50 @@ struct HeldRequest {
     limit: Duration,
     /// When its client disconnected.
     abandoned: Option<Instant>,
+    /// How often the event has come again meanwhile.
+    redeliveries: usize,
 }
 
 impl<'s> FaultDriver<'s> {
-    pub(crate) fn new(
-        session: &'s Session<'s>,
-        baseline: &'s Baseline,
-        name: ScenarioName,
-        run: usize,
-        hold_limit: Duration,
-        recovery: Option<Recovery>,
-    ) -> Self {
+    pub(crate) fn new(session: &'s Session<'s>, baseline: &'s Baseline, run: usize, hold_limit: Duration) -> Self {
         Self {
-            second: recovery.map(|recovery| SecondFault::new(name.last().fault, recovery)),
-            first_rules: 0,
             session,
             baseline,
-            name,
             run,
             hold_limit,
-            injector: Injector::new(baseline, name),
-            rules: Vec::new(),
+            injectors: Vec::new(),
             held: Vec::new(),
-            redeliveries: 0,
+            redelivered_jobs: Vec::new(),
             missed_alignments: 0,
         }
     }
 
-    /// Installs the rules of the first fault.
-    pub(crate) async fn arm(&mut self, run: &Run) -> Result<(), ClientError> {
-        let events = [&run.id].into_iter().chain(&run.other_id);
-        let rules: Vec<_> = events
-            .flat_map(|id| first_rules(self.baseline, self.name, id))
-            .collect();
-        self.install(rules).await?;
-        self.first_rules = self.rules.len();
-        Ok(())
-    }
-
-    pub(crate) async fn arm_second(&mut self) -> Result<(), ClientError> {
-        let Some(second) = &self.second else { return Ok(()) };
-        let mode = if second.fault == Injection::FailRead {
-            BEFORE_COMMIT
-        } else {
-            AFTER_COMMIT
-        };
-        let targets = second.recovery.targets.iter();
-        let rules = targets.map(|target| operation_rule(&target.request, mode)).collect();
-        self.install(rules).await
-    }
-
-    async fn install(&mut self, new: Vec<Value>) -> Result<(), ClientError> {
-        let Session {
-            options,
-            rules,
-            recorder,
-            ..
-        } = self.session;
-        for rule in new {
-            let life = (options.timeout + self.hold_limit).saturating_mul(2);
-            self.rules.push(rules.acquire(&options.client, rule, life).await?);
+    /// Installs the rules of the next fault.
+    pub(crate) async fn arm(
+        &mut self,
+        fault: Fault,
+        recovery: Option<&Recovery>,
+        run: &Run,
+    ) -> Result<(), ClientError> {
+        let (session, options) = (self.session, self.session.options);
+        let recovery = recovery.filter(|_| fault.place == Place::Recovery);
+        let mut injector = Injector::new(self.baseline, fault, recovery.cloned().unwrap_or_default());
+        let (life, mut installed) = ((options.spec.timeout + self.hold_limit).saturating_mul(2), Ok(()));
+        for rule in injector.wanted_rules(run.job_id(fault.job)) {
+            let id = session.rules.acquire(&options.client, rule, life).await;
+            installed = installed.and(id.map(|id| injector.rules.push(id)));
         }
-        recorder.lock().set_rules(self.run, self.rules.clone());
-        Ok(())
+        self.injectors.push(injector);
+        let rules = self.injectors.iter().flat_map(|injector| injector.rules.clone());
+        session.recorder.lock().set_rules(self.run, rules.collect());
+        installed
     }
 
-    /// Ends the first fault. Its rules stay while those of a second fault do, because they may hold a request for that one.
-    pub(crate) async fn end_first(&mut self) -> Result<(), ClientError> {
-        self.injector.end();
-        if self.rules.len() == self.first_rules && !self.rules.is_empty() {
+    /// Removes the rules once no fault needs any. Until then they all stay, because one fault's rule may hold another's request.
+    pub(crate) async fn disarm_if_over(&mut self) -> Result<(), ClientError> {
+        let is_armed = self.injectors.iter().any(|one| !one.rules.is_empty());
+        let is_needed = self.injectors.iter().any(|one| !one.rules.is_empty() && !one.is_over);
+        if is_armed && !is_needed && self.held.is_empty() {
             self.disarm().await?;
         }
         Ok(())
@@ -142,30 +117,22 @@ impl<'s> FaultDriver<'s> {
 
     /// Drops what is still held, and removes the rules.
     pub(crate) async fn disarm(&mut self) -> Result<(), ClientError> {
-        self.injector.end();
-        for held in std::mem::take(&mut self.held) {
-            self.release(&held.hold, json!({"then": "drop"})).await?;
-        }
+        self.release_all("drop").await?;
         self.session.recorder.lock().set_rules(self.run, Vec::new());
-        for id in std::mem::take(&mut self.rules) {
-            self.session.rules.release(&self.session.options.client, &id).await?;
+        for injector in &mut self.injectors {
+            for id in std::mem::take(&mut injector.rules) {
+                self.session.rules.release(&self.session.options.client, &id).await?;
+            }
         }
         Ok(())
     }
 
-    /// Returns whether a try that came now would fail, too.
-    pub(crate) fn is_in_outage(&self, run: &Run) -> bool {
-        matches!(self.name.scenario.fault, Injection::DropEveryTry | Injection::FailRead)
-            && run.fired
-            && !self.injector.is_over()
+    pub(crate) fn is_in_outage(&self) -> bool {
+        self.injectors.iter().any(Injector::is_in_outage)
     }
 
-    /// Ends each outage, because the client has given up.
-    pub(crate) fn end_outages(&mut self, run: &Run) {
-        self.second.iter_mut().for_each(SecondFault::end_outages);
-        if self.is_in_outage(run) {
-            self.injector.end();
-        }
+    pub(crate) fn end_outages(&mut self) {
+        self.injectors.iter_mut().for_each(Injector::end_outage);
     }
 
     /// Returns whether a request waits for its late commit, and no client waits for it.
@@ -188,156 +155,156 @@ impl<'s> FaultDriver<'s> {
     pub(crate) async fn step(&mut self, run: &mut Run, running: usize) -> Result<Option<Demand>, ClientError> {
         let holds = self.session.recorder.lock().take_holds(self.run);
         let mut demand = None;
-        self.note_rejected_recipient(run);
+        self.note_rejected_recipients(run);
         for hold in holds {
-            let is_for_first = hold.is_own && self.rules.iter().take(self.first_rules).any(|rule| *rule == hold.rule);
             if let Some(held) = self.held.iter_mut().find(|held| held.request.id == hold.request.id) {
                 held.hold = hold.id;
-            } else if hold.is_own && self.name.scenario.fault == Injection::Align {
-                self.align(hold, run).await?;
-            } else if is_for_first && self.injector.hits(&hold.request, &run.id) {
-                demand = self.inject(hold, run).await?.or(demand);
-            } else if !(hold.is_own && self.inject_second(&hold, run).await?) {
+            } else if let Some(fault) = self.fault_for(&hold, run) {
+                demand = self.inject(fault, hold, run).await?.or(demand);
+            } else {
                 self.release(&hold.id, Value::Null).await?;
             }
         }
-        if self.name.scenario.fault != Injection::Kill {
-            demand = demand.or(self.end_due_holds(run, running).await?);
+        if demand.is_none() {
+            demand = self.end_due_holds(run, running).await?;
         }
-        let is_done = self.injector.is_over() && self.held.is_empty() && self.name.scenario.fault != Injection::Align;
-        if is_done {
-            self.end_first().await?;
-        }
-        let (record, is_alive) = (self.session.recorder.lock(), running > 0 || self.baseline.is_async);
-        let is_time = |second: &mut SecondFault| is_alive && second.is_time_to_kill(run, record.requests(self.run));
-        Ok(demand.or(self.second.as_mut().is_some_and(is_time).then_some(Demand::KillInPause)))
+        self.disarm_if_over().await?;
+        let is_alive = running > 0 || self.baseline.is_async;
+        Ok(demand.or_else(|| is_alive.then(|| self.kill_in_pause(run))?))
     }
 
-    /// Notes the one fault that a rule applies by itself, without a hold.
-    fn note_rejected_recipient(&mut self, run: &mut Run) {
-        let rule = self.rules.first().filter(|_| !run.fired);
-        let Some(rule) = rule.filter(|_| rejected_at_envelope(self.baseline, self.name).is_some()) else {
-            return;
-        };
+    /// Returns the first fault that a held request meets.
+    fn fault_for(&mut self, hold: &Hold, run: &Run) -> Option<usize> {
+        let holder = self.injectors.iter().find(|one| one.rules.contains(&hold.rule));
+        let point = holder.filter(|_| hold.is_own)?.fault.point;
+        (self.injectors.iter_mut()).position(|injector| injector.hits(&hold.request, point, run))
+    }
+
+    fn kill_in_pause(&mut self, run: &mut Run) -> Option<Demand> {
         let record = self.session.recorder.lock();
-        let rejected = record.requests(self.run).find(|request| request.rules.contains(rule));
-        if let Some(id) = rejected.map(|request| request.id) {
-            (run.fired, run.failed_after) = (true, id);
-            run.touched.push(id);
-            run.failed.push(id);
-            self.injector.end();
+        let fault = (self.injectors.iter_mut()).position(|one| one.is_time_to_kill(run, record.requests(self.run)))?;
+        let awaited = run.failed().first().copied();
+        run.faults[fault].state = FaultState::Fired;
+        run.faults[fault].touched.extend(awaited);
+        Some(Demand::Kill { fault, held: None })
+    }
+
+    /// Logs the faults that a rule applies by itself, without a hold.
+    fn note_rejected_recipients(&mut self, run: &mut Run) {
+        let record = self.session.recorder.lock();
+        for (injector, log) in self.injectors.iter_mut().zip(&mut run.faults) {
+            let is_waiting = !injector.is_over && rejected_at_envelope(self.baseline, injector.fault).is_some();
+            let rule = injector.rules.first().filter(|_| is_waiting);
+            let rejected = rule.and_then(|rule| record.requests(self.run).find(|one| one.rules.contains(rule)));
+            if let Some(id) = rejected.map(|request| request.id) {
+                (log.state, log.touched, log.failed, log.failed_after) = (FaultState::Fired, vec![id], vec![id], id);
+                injector.is_over = true;
+            }
         }
     }
 
-    /// Applies the second fault if it is due at a held request, and returns whether it was.
-    async fn inject_second(&mut self, hold: &Hold, run: &mut Run) -> Result<bool, ClientError> {
-        let Some(origin) = self.second.as_mut().and_then(|second| second.hits(&hold.request, run)) else {
-            return Ok(false);
-        };
-        let id = hold.request.id;
-        self.session.options.target.note_fault(origin);
-        self.session.model.add_fault(&run.id, id).await?;
-        run.touched.push(id);
-        run.second_faults.push(id);
-        run.failed.push(id);
-        run.failed_after = self.session.recorder.lock().last_id();
-        self.release(&hold.id, ending(self.name.last().fault)).await?;
-        Ok(true)
-    }
-
-    async fn inject(&mut self, hold: Hold, run: &mut Run) -> Result<Option<Demand>, ClientError> {
-        let (id, fault) = (hold.request.id, self.name.scenario.fault);
-        run.fired = true;
-        run.touched.push(id);
-        self.session.model.add_fault(&run.id, id).await?;
-        match fault {
-            Injection::Hold | Injection::CommitLate | Injection::Kill | Injection::Align | Injection::None => {
-                if fault == Injection::CommitLate {
-                    self.release(&hold.id, json!({"then": "outlast"})).await?;
-                }
-                self.keep(hold, &run.id, self.hold_limit);
-                return Ok((fault == Injection::Kill).then_some(Demand::Kill(id)));
-            }
+    async fn inject(&mut self, fault: usize, hold: Hold, run: &mut Run) -> Result<Option<Demand>, ClientError> {
+        let (id, kind) = (hold.request.id, self.injectors[fault].fault.kind);
+        run.faults[fault].state = FaultState::Fired;
+        run.faults[fault].touched.push(id);
+        if kind == Injection::Align {
+            return self.align(fault, hold, run).await.map(|()| None);
+        }
+        self.session.model.add_fault(run.event_of(&hold.request), id).await?;
+        match kind {
+            Injection::CommitLate => _ = self.release(&hold.id, json!({"then": "outlast"})).await?,
             Injection::DropAndLag => self.hide_from_searches(&hold.request).await?,
             _ => {}
         }
-        self.note_failure(run, id);
-        // A client that has left meanwhile met another failure than the scenario's.
-        run.fired = self.release(&hold.id, ending(fault)).await? || run.failed.len() > 1;
+        if kind.waits() || kind == Injection::Kill {
+            self.keep(fault, hold, run, self.hold_limit);
+            return Ok((kind == Injection::Kill).then_some(Demand::Kill { fault, held: Some(id) }));
+        }
+        self.note_failure(fault, run, id);
+        // A client that has left meanwhile met another failure than this one.
+        if !self.release(&hold.id, ending(kind)).await? && run.faults[fault].failed.len() == 1 {
+            run.faults[fault].state = FaultState::NotFired;
+        }
         Ok(None)
     }
 
-    pub(crate) fn note_failure(&self, run: &mut Run, request: u64) {
-        let call = self.name.faulted_call().map(|call| &self.baseline.calls[call].origin);
-        if let Some(origin) = call.or(self.name.read.map(|read| &self.baseline.reads[read].origin)) {
+    pub(crate) fn note_failure(&self, fault: usize, run: &mut Run, request: u64) {
+        if let Some(origin) = &self.injectors[fault].origin {
             self.session.options.target.note_fault(origin);
         }
-        run.failed.push(request);
-        run.failed_after = self.session.recorder.lock().last_id();
+        run.faults[fault].failed.push(request);
+        run.faults[fault].failed_after = self.session.recorder.lock().last_id();
     }
 
-    /// Holds a call of one copy of the event. If the other copy is held too, whichever is not ahead goes on.
-    async fn align(&mut self, hold: Hold, run: &mut Run) -> Result<(), ClientError> {
+    /// Holds a call of one delivery. If the other delivery is held too, whichever is not ahead goes on.
+    async fn align(&mut self, fault: usize, hold: Hold, run: &Run) -> Result<(), ClientError> {
+        let is_first = run.touched().len() == 1;
         let limit = match self.missed_alignments {
-            _ if run.touched.is_empty() && self.baseline.is_async => FIRST_ALIGNMENT * 2,
-            _ if run.touched.is_empty() => FIRST_ALIGNMENT.max(self.baseline.run.took * 2),
+            _ if is_first && self.baseline.is_async => FIRST_ALIGNMENT * 2,
+            _ if is_first => FIRST_ALIGNMENT.max(self.baseline.run.took * 2),
             MAX_MISSED_ALIGNMENTS.. => Duration::ZERO,
             _ => LATER_ALIGNMENT,
         };
-        run.touched.push(hold.request.id);
-        let event = run.event_of(&hold.request);
-        self.keep(hold, event, limit);
-        let position = |held: &HeldRequest| held.nearest.first().copied();
-        if self.held.len() > 1 {
-            let behind = self.held.iter().map(position).min().flatten();
-            let going: Vec<_> = self.held.extract_if(.., |held| position(held) == behind).collect();
-            for held in going {
-                self.release(&held.hold, Value::Null).await?;
-            }
+        self.keep(fault, hold, run, limit);
+        for held in self.take_hindmost() {
+            self.release(&held.hold, Value::Null).await?;
         }
         Ok(())
     }
 
-    fn keep(&mut self, hold: Hold, run: &str, limit: Duration) {
+    /// Takes the aligned calls that are not ahead, if more than one waits.
+    fn take_hindmost(&mut self) -> Vec<HeldRequest> {
+        let is_aligned = |held: &HeldRequest| self.injectors[held.fault].fault.kind == Injection::Align;
+        let aligned = || self.held.iter().filter(|held| is_aligned(held));
+        let behind = aligned().map(|held| held.nearest.first().copied()).min();
+        let behind = behind.filter(|_| aligned().count() > 1);
+        let going = (self.held).extract_if(.., |held| {
+            is_aligned(held) && Some(held.nearest.first().copied()) == behind
+        });
+        going.collect()
+    }
+
+    fn keep(&mut self, fault: usize, hold: Hold, run: &Run, limit: Duration) {
         self.held.push(HeldRequest {
-            nearest: self.baseline.nearest(&hold.request, run),
+            fault,
+            nearest: self.baseline.nearest(&hold.request, run.event_of(&hold.request)),
             hold: hold.id,
             request: hold.request,
             since: Instant::now(),
             limit,
             abandoned: None,
+            redeliveries: 0,
         });
     }
 
     async fn end_due_holds(&mut self, run: &mut Run, running: usize) -> Result<Option<Demand>, ClientError> {
-        let fault = self.name.scenario.fault;
+        let options = self.session.options;
         // No claim of a hosted target expires within the usual limit, unless a database keeps it. So one redelivery shows all.
-        let target = self.session.options.traits();
-        let is_brief = self.hold_limit == HOLD_LIMIT && target.is_hosted() && !target.uses_database;
+        let is_brief = self.hold_limit == HOLD_LIMIT && options.traits().is_hosted() && !options.traits().uses_database;
         let mut demand = None;
         for mut held in std::mem::take(&mut self.held) {
-            let id = held.request.id;
-            if held.abandoned.is_none() && self.session.recorder.lock().is_abandoned(id) {
-                self.note_failure(run, id);
+            let Fault { job, kind, .. } = self.injectors[held.fault].fault;
+            if held.abandoned.is_none() && self.session.recorder.lock().is_abandoned(held.request.id) {
+                self.note_failure(held.fault, run, held.request.id);
                 // A late commit now waits for the end of the retries. The limit is for clients that retry until it has landed.
                 let now = Instant::now();
                 (held.abandoned, held.since, held.limit) = (Some(now), now, held.limit.max(HOLD_LIMIT));
             }
             let is_abandoned = held.abandoned.is_some();
-            if is_abandoned && fault != Injection::CommitLate {
+            if is_abandoned && kind != Injection::CommitLate {
                 continue;
             }
             if held.abandoned.is_some_and(|since| self.awaits_retry(run, since)) {
                 held.since = Instant::now();
             }
+            let redelivers = self.redelivered_jobs.contains(&job);
             // On a busy machine, a short hold could otherwise end before the event has come again.
-            let awaits_redelivery = self.name.scenario.redelivery == Redelivery::WhileHeld && self.redeliveries == 0;
-            let is_late = held.since.elapsed() >= held.limit && !awaits_redelivery;
-            let is_due = match fault {
-                // A copy that has ended does not come any more, and one with the same key is rejected without a hold.
+            let is_late = held.since.elapsed() >= held.limit && !(redelivers && held.redeliveries == 0);
+            let is_due = match kind {
+                // A delivery that has ended does not come any more, and one with the same key is rejected without a hold.
                 Injection::Align => (running < 2 && !self.baseline.is_async) || self.is_repeated(&held, run, false),
-                _ if self.name.scenario.redelivery != Redelivery::WhileHeld => false,
-                _ => self.is_repeated(&held, run, true) || (is_brief && self.redeliveries > 0 && running < 2),
+                _ if !redelivers => false,
+                _ => self.is_repeated(&held, run, true) || (is_brief && held.redeliveries > 0 && running < 2),
             };
             if is_late || is_due {
                 let is_released = self.release(&held.hold, Value::Null).await?;
@@ -347,17 +314,17 @@ impl<'s> FaultDriver<'s> {
                     continue;
                 }
                 self.missed_alignments += u32::from(is_late);
-                run.client_waited |= is_late && !is_abandoned && fault != Injection::Align;
-                run.landed_before_sweep |=
-                    is_abandoned && self.session.options.sweep.is_some() && !run.has_try(TryReason::Sweep);
+                if is_late && !is_abandoned && kind != Injection::Align {
+                    run.faults[held.fault].state = FaultState::ClientWaited;
+                } else if is_abandoned && options.sweep.is_some() && !run.has_try(TryReason::Sweep) {
+                    run.faults[held.fault].state = FaultState::LandedEarly;
+                }
                 continue;
             }
-            let next = REDELIVERIES
-                .get(self.redeliveries)
-                .filter(|_| self.name.scenario.redelivery == Redelivery::WhileHeld);
+            let next = REDELIVERIES.get(held.redeliveries).filter(|_| redelivers);
             if next.is_some_and(|part| is_brief || held.since.elapsed() >= held.limit.mul_f32(*part)) && running < 2 {
-                self.redeliveries += 1;
-                demand = Some(Demand::Redeliver);
+                held.redeliveries += 1;
+                demand = Some(Demand::Redeliver { job });
             }
             self.held.push(held);
         }
@@ -367,7 +334,7 @@ impl<'s> FaultDriver<'s> {
     /// Returns whether the job has made no call since its failure or its latest start, so that a late commit would land too early.
     /// Half of the run's time limit ends this wait, because the job may itself wait for the commit.
     fn awaits_retry(&self, run: &Run, abandoned: Instant) -> bool {
-        let start = run.tries.last().map_or(0, |one| one.after).max(run.failed_after);
+        let start = run.tries.last().map_or(0, |one| one.after).max(run.failed_after());
         let last = self
             .session
             .recorder
@@ -375,7 +342,7 @@ impl<'s> FaultDriver<'s> {
             .requests(self.run)
             .next_back()
             .map(|request| request.id);
-        last <= Some(start) && abandoned.elapsed() < self.session.options.timeout / 2
+        last <= Some(start) && abandoned.elapsed() < self.session.options.spec.timeout / 2
     }
 
     /// Returns whether a held request has come again, and if wanted, with an effect.

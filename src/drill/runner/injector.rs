@@ -1,88 +1,125 @@
-//! Decides which of a run's held requests meets the fault, and makes the rules that hold them.
+//! Decides which of a run's held requests meet a fault.
 //!
 //! A rule only holds the requests of one operation. Each is then compared with the baseline, so a fault finds its call whatever the base
 //! URL, the order of parallel calls or the ids in it.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::time::Instant;
 
-use super::history::rejected_at_envelope;
-use crate::drill::observed::Request;
-use crate::drill::options::HOLD_LIMIT;
-use crate::drill::scenario::{Injection, Point, ScenarioName};
-use crate::drill::verdict::{Baseline, Expected};
-use crate::ledger::summary::Transport;
+use super::rules::{call_rule, mode, operation_rule, recipient_rule, rejected_at_envelope};
+use crate::drill::observed::{CallOrigin, Request, Run};
+use crate::drill::plan::Recovery;
+use crate::drill::scenario::{Fault, Injection, Place, Point};
+use crate::drill::spec::HOLD_LIMIT;
+use crate::drill::verdict::Baseline;
 
-pub(super) const BEFORE_COMMIT: &str = "hold-before-commit";
-pub(super) const AFTER_COMMIT: &str = "hold-after-commit";
 /// The most tries that lose their response if the key is made from the event. That outlasts the retries of common SDKs.
 const STABLE_KEY_TRIES: usize = 5;
 /// The same for any other key. A new key ends the outage earlier.
 pub(crate) const OTHER_KEY_TRIES: usize = 12;
-
 /// The most tries of a read that fail. That outlasts the retries of common SDKs.
 const READ_TRIES: usize = 8;
 
 /// The failures of one read. They end by count and by time, because a client may retry for ever.
 #[derive(Debug, Default)]
-pub(super) struct ReadOutage {
+struct ReadOutage {
     tries: usize,
     began: Option<Instant>,
 }
 
 impl ReadOutage {
-    pub(super) fn fails_again(&mut self) -> bool {
+    fn fails_again(&mut self) -> bool {
         self.tries += 1;
         self.tries <= READ_TRIES && self.began.get_or_insert_with(Instant::now).elapsed() < HOLD_LIMIT
     }
 }
 
-/// The state of one run's first fault.
+/// A fault that waits for its requests.
 #[derive(Debug)]
-pub(crate) struct Injector<'b> {
+pub(super) struct Injector<'b> {
     baseline: &'b Baseline,
-    name: ScenarioName,
+    pub(super) fault: Fault,
+    /// What the job does to recover, if the fault is for that.
+    recovery: Recovery,
+    /// The ids of its installed rules.
+    pub(super) rules: Vec<String>,
+    /// Where in the workflow its latest request was made.
+    pub(super) origin: Option<CallOrigin>,
     /// The number of equal requests that still pass before the fault.
     to_pass: usize,
-    /// The requests that met the fault.
-    hit: Vec<Arc<Request>>,
-    outage: ReadOutage,
-    is_over: bool,
+    /// The idempotency keys of the calls that it has met.
+    keys: Vec<Option<String>>,
+    /// The reads that fail in the current try of the job, by their number.
+    outages: BTreeMap<usize, ReadOutage>,
+    /// The targets of the recovery that have had their fault.
+    spent: Vec<usize>,
+    /// When the pause before the retry began.
+    paused: Option<Instant>,
+    /// Whether all further requests pass.
+    pub(super) is_over: bool,
 }
 
 impl<'b> Injector<'b> {
-    pub(crate) fn new(baseline: &'b Baseline, name: ScenarioName) -> Self {
-        let is_after = name.scenario.point == Point::AfterCommit;
-        let read = name.read.map(|read| baseline.reads[read].position);
-        let position = name.faulted_call().map(|call| baseline.calls[call].position).or(read);
+    pub(super) fn new(baseline: &'b Baseline, fault: Fault, recovery: Recovery) -> Self {
+        let known = match fault.place {
+            Place::Call(call) => Some((baseline.calls[call].position, &baseline.calls[call].origin)),
+            Place::Read(read) => Some((baseline.reads[read].position, &baseline.reads[read].origin)),
+            Place::EveryCall | Place::Recovery => None,
+        };
+        let equal = known.map(|(position, _)| baseline.equal_before(position, fault.point == Point::AfterCommit));
         Self {
             baseline,
-            name,
-            to_pass: position.map_or(0, |position| baseline.equal_before(position, is_after)),
-            hit: Vec::new(),
-            outage: ReadOutage::default(),
-            is_over: position.is_none(),
+            fault,
+            recovery,
+            rules: Vec::new(),
+            origin: known.map(|(_, origin)| origin.clone()),
+            to_pass: equal.unwrap_or_default() + fault.occurrence.saturating_sub(1),
+            keys: Vec::new(),
+            outages: BTreeMap::new(),
+            spent: Vec::new(),
+            paused: None,
+            is_over: false,
         }
     }
 
-    /// Returns whether a held request of the run meets the fault.
-    pub(crate) fn hits(&mut self, request: &Arc<Request>, run: &str) -> bool {
-        if let Some(read) = self.name.read.filter(|_| !self.is_over) {
-            return self.hits_read(read, request, run);
+    /// Returns the rules that hold its requests, for the job with this number.
+    pub(super) fn wanted_rules(&self, job: &str) -> Vec<Value> {
+        let (baseline, mode) = (self.baseline, mode(self.fault.point));
+        if let Some((call, code)) = rejected_at_envelope(baseline, self.fault) {
+            return vec![recipient_rule(baseline, call, code, job)];
         }
-        let Some(call) = self.name.faulted_call().filter(|_| !self.is_over) else {
+        match self.fault.place {
+            Place::Call(call) => vec![call_rule(baseline, call, mode, job)],
+            Place::Read(read) => vec![operation_rule(&baseline.reads[read].request, mode)],
+            Place::EveryCall => Vec::from_iter((0..baseline.calls.len()).map(|at| call_rule(baseline, at, mode, job))),
+            Place::Recovery => Vec::from_iter(self.recovery.requests().map(|one| operation_rule(one, mode))),
+        }
+    }
+
+    /// Returns whether a request of the run, held at this point, meets the fault.
+    pub(super) fn hits(&mut self, request: &Request, point: Point, run: &Run) -> bool {
+        if self.is_over || point != self.fault.point || run.job_of(request) != self.fault.job {
             return false;
-        };
-        let call = &self.baseline.calls[call];
-        let is_call = self.baseline.nearest(request, run).contains(&call.position);
-        match self.hit.first().map(|first| &first.summary.key) {
-            None if is_call && self.to_pass > 0 => {
-                self.to_pass -= 1;
-                return false;
-            }
-            Some(key @ Some(_)) if *key == request.summary.key => {}
+        }
+        match self.fault.place {
+            Place::Call(call) => self.hits_call(call, request, run.job_id(self.fault.job)),
+            Place::Read(read) => self.hits_read(read, request, run.job_id(self.fault.job)),
+            Place::EveryCall => true,
+            Place::Recovery => self.hits_recovery(request, run),
+        }
+    }
+
+    fn hits_call(&mut self, call: usize, request: &Request, job: &str) -> bool {
+        let (is_call, key) = (self.baseline.is_try_of(call, request, job), &request.summary.key);
+        if is_call && self.lets_pass() {
+            return false;
+        }
+        match self.keys.first() {
+            Some(first @ Some(_)) if first == key => {}
+            // A try with a new key ends the outage.
             Some(Some(_)) => {
                 self.is_over = is_call;
                 return false;
@@ -90,140 +127,71 @@ impl<'b> Injector<'b> {
             _ if !is_call => return false,
             _ => {}
         }
-        self.hit.push(Arc::clone(request));
-        let most = match self.name.scenario.fault {
-            Injection::DropEveryTry if call.has_stable_key || request.summary.key.is_none() => STABLE_KEY_TRIES,
+        self.keys.push(key.clone());
+        let most = match self.fault.kind {
+            Injection::DropEveryTry if self.baseline.calls[call].has_stable_key || key.is_none() => STABLE_KEY_TRIES,
             Injection::DropEveryTry => OTHER_KEY_TRIES,
             _ => 1,
         };
-        self.is_over = self.hit.len() >= most;
+        self.is_over = self.keys.len() >= most;
         true
     }
 
-    fn hits_read(&mut self, read: usize, request: &Request, run: &str) -> bool {
-        let read = &self.baseline.reads[read];
-        let is_own = request.mentions(run) || !read.request.mentions(&self.baseline.run.id);
-        if !is_own || !self.baseline.nearest(request, run).contains(&read.position) {
+    fn hits_read(&mut self, number: usize, request: &Request, job: &str) -> bool {
+        let read = &self.baseline.reads[number];
+        let is_own = request.mentions(job) || !read.request.mentions(&self.baseline.run.id);
+        if !is_own || !self.baseline.nearest(request, job).contains(&read.position) || self.lets_pass() {
             return false;
         }
-        if self.to_pass > 0 {
-            self.to_pass -= 1;
-            return false;
-        }
-        self.is_over = !self.outage.fails_again();
+        self.is_over = !self.outages.entry(number).or_default().fails_again();
         !self.is_over
     }
 
-    /// Lets all further requests pass.
-    pub(crate) fn end(&mut self) {
-        self.is_over = true;
-    }
-
-    pub(crate) fn is_over(&self) -> bool {
-        self.is_over
-    }
-}
-
-/// Returns the rules for the first fault of a scenario, for the event with this number.
-pub(crate) fn first_rules(baseline: &Baseline, name: ScenarioName, run: &str) -> Vec<Value> {
-    if let Some(read) = name.read {
-        return vec![operation_rule(&baseline.reads[read].request, BEFORE_COMMIT)];
-    }
-    if let (Some(call), Injection::RejectRecipient(code)) = (rejected_at_envelope(baseline, name), name.scenario.fault)
-    {
-        return vec![recipient_rule(baseline, call, code, run)];
-    }
-    let calls = match (name.faulted_call(), name.scenario.fault) {
-        (Some(call), _) => call..call + 1,
-        (None, Injection::Align) => 0..baseline.calls.len(),
-        (None, _) => 0..0,
-    };
-    let mode = match name.scenario.point {
-        Point::AfterCommit => AFTER_COMMIT,
-        _ => BEFORE_COMMIT,
-    };
-    let mut rules = Vec::new();
-    for rule in calls.map(|call| rule(baseline, call, mode, run)) {
-        if !rules.contains(&rule) {
-            rules.push(rule);
+    /// Each target of the recovery meets the fault in one try of the job.
+    fn hits_recovery(&mut self, request: &Request, run: &Run) -> bool {
+        let is_recovering = run.has_fired() && run.touched().first().is_none_or(|first| *first < request.id);
+        let target = self.recovery.target_of(request, run.job_id(self.fault.job));
+        let Some(target) = target.filter(|target| is_recovering && !self.spent.contains(target)) else {
+            return false;
+        };
+        self.origin = Some(self.recovery.targets[target].origin.clone());
+        if self.fault.kind == Injection::FailRead {
+            return self.outages.entry(target).or_default().fails_again();
         }
+        self.spent.extend(request.wrote().then_some(target));
+        request.wrote()
     }
-    rules
-}
 
-/// Returns a rule for all requests with the operation of this one.
-pub(super) fn operation_rule(request: &Request, mode: &str) -> Value {
-    let mut rule = json!({"provider": request.provider, "mode": mode});
-    if !request.scope.is_empty() {
-        rule["scope"] = request.scope.clone().into();
+    fn lets_pass(&mut self) -> bool {
+        let passes = self.to_pass > 0;
+        self.to_pass -= usize::from(passes);
+        passes
     }
-    if request.summary.transport != Transport::Sql {
-        rule["operation"] = request.operation.clone().into();
-    }
-    rule
-}
 
-/// Returns the rule by which a mail server rejects the last recipient of a call, once.
-fn recipient_rule(baseline: &Baseline, call: usize, code: u16, run: &str) -> Value {
-    let last = baseline.expected.iter().rfind(|expected| expected.call == call);
-    let last = last.unwrap_or(&baseline.expected[baseline.calls[call].main]);
-    let request = &last.effect.request;
-    let is_earlier = |other: &&Expected| {
-        other.call <= call && other.effect.request.is_like(request) && last.target.matches(&other.effect.target)
-    };
-    let mut rule = operation_rule(request, "refuse");
-    rule["step"] = "rcpt".into();
-    rule["status"] = code.into();
-    rule["on"] = baseline.expected.iter().filter(is_earlier).count().into();
-    rule["recipient"] = match last.target.varies() {
-        true => last.target.wildcard(),
-        false => last.effect.change.target.replace(&baseline.run.id, run),
+    /// Returns whether a try that came now would fail, too.
+    pub(super) fn is_in_outage(&self) -> bool {
+        let has_begun = !(self.keys.is_empty() && self.outages.is_empty());
+        has_begun && !self.is_over && self.fault.place != Place::Recovery
     }
-    .into();
-    rule
-}
 
-/// Returns a rule for the operation of a call. If it can, it matches only this run, so that others' calls and drills are left alone.
-pub(crate) fn rule(baseline: &Baseline, call: usize, mode: &str, run: &str) -> Value {
-    let request = &baseline.calls[call].request;
-    let mut rule = operation_rule(request, mode);
-    if request.summary.transport == Transport::Sql {
-        let sql = request
-            .summary
-            .fields
-            .get("sql")
-            .map(|sql| sql.to_ascii_lowercase())
-            .unwrap_or_default();
-        let last = sql.rsplit(";\n").next().unwrap_or_default().trim_start();
-        let commit = ["commit", "end"].into_iter().find(|word| last.starts_with(word));
-        if let Some(commit) = commit.filter(|_| !mode.contains("after")) {
-            rule["sql"] = format!("{commit}*").into();
+    /// Ends its outage, because the client has given up. In a recovery, the next try then gets as far as the next read.
+    pub(super) fn end_outage(&mut self) {
+        self.is_over |= self.is_in_outage();
+        self.spent.extend(std::mem::take(&mut self.outages).into_keys());
+    }
+
+    /// Returns whether the run is in the middle of the pause before its retry. That is true only once.
+    pub(super) fn is_time_to_kill<'r>(&mut self, run: &Run, requests: impl Iterator<Item = &'r Arc<Request>>) -> bool {
+        let Some((pause, failed)) = self.recovery.pause.zip(run.failed().first().copied()) else {
+            return false;
+        };
+        let later: Vec<_> = requests.filter(|request| request.id > failed).collect();
+        let is_in_pause = later.len() == pause.after_requests && later.iter().all(|request| request.is_closed());
+        let is_due = is_in_pause && self.paused.get_or_insert_with(Instant::now).elapsed() >= pause.length / 2;
+        let is_same_try = run.try_number(u64::MAX) == run.try_number(failed);
+        if is_due || !is_same_try {
+            self.recovery.pause = None;
         }
-        return rule;
+        is_due && is_same_try
     }
-    let id = &baseline.run.id;
-    let all = |has: &dyn Fn(&Request) -> bool| {
-        let mut alike = baseline.calls.iter().filter(|other| other.request.is_like(request));
-        alike.all(|other| has(&other.request))
-    };
-    let field_has =
-        |request: &Request, name: &str| request.summary.fields.get(name).is_some_and(|value| value.contains(id));
-    let is_smtp = request.summary.transport == Transport::Smtp;
-    let in_body = |request: &Request| {
-        let is_decoded = request.summary.changes.iter().any(|change| change.fields.is_some());
-        let has_run = request.summary.fields.values().any(|value| value.contains(id)) && !request.line.contains(id);
-        request.is_readable && !request.is_streamed && !is_decoded && has_run
-    };
-    let pattern = Value::from(format!("*{run}*"));
-    if !is_smtp && all(&|request| request.summary.endpoint.contains(id)) {
-        rule["path"] = pattern;
-    } else if is_smtp && all(&|request| field_has(request, "subject")) {
-        rule["subject"] = pattern;
-    } else if is_smtp && all(&|request| field_has(request, "to")) {
-        rule["recipient"] = pattern;
-    } else if !is_smtp && all(&in_body) {
-        // The empty pointer names the whole body.
-        rule["json"] = json!({"": pattern});
-    }
-    rule
 }

@@ -1,24 +1,25 @@
 //! Runs a drill against a server.
 //!
-//! `scheduler` runs the baseline (`preparation`, `argument_trials`) and all scenarios. `executor` plays one `history`, in which `injector` and
-//! `second_fault` choose the requests that get a fault and `faulting` applies it. They share a `session`, whose `recorder` follows the server.
+//! `scheduler` runs the baseline (`preparation`, `argument_trials`) and all scenarios. `executor` plays one history, in which an `injector`
+//! chooses the requests for each fault and `faulting` applies it. They share a `session`, whose `recorder` follows the server.
 
 mod argument_trials;
 mod clock;
 mod executor;
 mod failing_baseline;
 mod faulting;
-mod history;
-pub(crate) mod injector;
+mod injector;
 mod no_write;
 mod other_scopes;
+mod playback;
 pub(crate) mod preparation;
 mod recorder;
 mod rejections;
-mod rules;
+pub(crate) mod rules;
 mod scheduler;
-mod second_fault;
 mod session;
+#[cfg(test)]
+pub(crate) mod testing;
 
 pub(crate) use self::injector::OTHER_KEY_TRIES;
 pub(crate) use self::scheduler::{DrillStep, run, run_to_outcome};

@@ -65,7 +65,7 @@ async fn remedies(options: &DrillOptions, run: &Run) -> Result<Vec<String>, Clie
     if !options.is_self_contained() {
         remedies.push(format!(
             "If its first write comes later than {} s after its response, let the drill wait longer (--quiet).",
-            options.quiet.as_secs_f32()
+            options.spec.quiet.as_secs_f32()
         ));
     }
     Ok(remedies)

@@ -34,7 +34,7 @@ pub(super) async fn own_writes(session: &Session<'_>) -> Result<Vec<Effect>, Cli
     let mut suspects = likely_own(unmarked, runs.len());
     if !suspects.is_empty() {
         // Another client goes on while the drill pauses.
-        options.stop.run_until_cancelled(sleep(options.quiet)).await;
+        options.stop.run_until_cancelled(sleep(options.spec.quiet)).await;
         for request in writes_since(session, revision).await?.0 {
             suspects.remove(&request_shape(&request, ""));
         }
@@ -45,7 +45,7 @@ pub(super) async fn own_writes(session: &Session<'_>) -> Result<Vec<Effect>, Cli
     for request in own {
         let run = run_of(&request).map_or("", String::as_str);
         if shapes.insert(request_shape(&request, run)) {
-            found.extend(effects(&[request], run, &options.assumptions));
+            found.extend(effects(&[request], run, &options.spec.assume));
         }
     }
     found.retain(Effect::matters);
@@ -87,7 +87,7 @@ async fn writes_since(session: &Session<'_>, mut revision: u64) -> Result<(Vec<A
     let is_outside = |request: &Request| {
         Some(&request.scope) != options.client.scope.as_ref()
             && request.wrote()
-            && !is_excused(&options.assumptions, &request.summary.endpoint)
+            && !is_excused(&options.spec.assume, &request.summary.endpoint)
     };
     let mut writes = BTreeMap::new();
     loop {

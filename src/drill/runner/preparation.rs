@@ -14,7 +14,7 @@ use super::session::{Pace, Session};
 use crate::client::ClientError;
 use crate::drill::assumption::{Assumed, Assumption};
 use crate::drill::error::DrillError;
-use crate::drill::observed::{EndKind, Request, Run, RunFailure};
+use crate::drill::observed::{EndKind, Note, Request, Run, RunFailure};
 use crate::drill::options::DrillOptions;
 use crate::drill::outcome::model;
 use crate::drill::scenario::ScenarioName;
@@ -30,7 +30,7 @@ pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
     let options = session.options;
     session.recorder.lock().neighbours = None;
     let mut first = fault_free(session, &Baseline::default(), pace).await?;
-    let provisional = Baseline::new(first.clone(), &first, &options.assumptions);
+    let provisional = Baseline::new(first.clone(), &first, &options.spec.assume);
     if provisional.calls.is_empty() {
         return Err(explained(
             DrillError::Workflow(no_write::explain(options, &first).await?),
@@ -47,9 +47,7 @@ pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
             true => Neighbours::default(),
             false => remove_neighbours(session, [&mut first, &mut second], begun.elapsed()).await?,
         };
-        let doubt = [&first, &second]
-            .into_iter()
-            .find_map(|run| disturbance(ScenarioName::BASELINE, run));
+        let doubt = disturbance(&first).or_else(|| disturbance(&second));
         #[cfg(test)]
         crate::drill::tests::recording::note_baseline(&first, &second);
         let baseline = Baseline::new(first, &second, &assumptions);
@@ -145,7 +143,7 @@ pub(crate) fn assumptions(options: &DrillOptions, baseline: &Baseline) -> Vec<As
     }
     of_nodes.sort_by_cached_key(ToString::to_string);
     of_nodes.dedup();
-    [options.assumptions.clone(), of_nodes].concat()
+    [options.spec.assume.clone(), of_nodes].concat()
 }
 
 /// Declares the reads that are not modelled and that only tools make. The mocked model does the same whatever they find.
@@ -205,7 +203,8 @@ async fn ends_early(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> R
         ..pace
     };
     let run = execute(session, baseline, name, pace).await?;
-    Ok(run.outlived_trigger || (!run.fired && run.final_error().is_none() && baseline.unsteady.is_empty()))
+    Ok(run.has(Note::OutlivedTrigger)
+        || (!run.has_fired() && run.final_error().is_none() && baseline.unsteady.is_empty()))
 }
 
 async fn fault_free(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> Result<Run, DrillError> {

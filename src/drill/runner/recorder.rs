@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::client::{ClientError, Decoder, SuiteClient};
-use crate::drill::observed::{Request, Run, created_ids, is_id_character};
+use crate::drill::observed::{Company, Request, Run, created_ids, is_id_character};
 use crate::drill::verdict::Neighbours;
 use crate::ledger::Outcome;
 
@@ -49,7 +49,7 @@ pub(crate) struct Record {
     /// The requests whose client disconnected during a hold.
     abandoned: BTreeSet<u64>,
     /// The ids of all rules that the drill has installed.
-    rules: Vec<String>,
+    rules: BTreeSet<String>,
     /// What tells others' calls apart, once the baseline is known.
     pub(crate) neighbours: Option<Neighbours>,
     /// Whether somebody else may use the server.
@@ -68,13 +68,12 @@ pub(crate) struct Record {
 
 #[derive(Debug)]
 struct RecordedRun {
-    id: String,
-    other_id: Option<String>,
+    /// The numbers of its jobs.
+    ids: Vec<String>,
     is_active: bool,
     /// Whether it had no scenario. Later runs may use what such a run created.
     is_baseline: bool,
-    was_parallel: bool,
-    is_ambiguous: bool,
+    company: Company,
     requests: BTreeSet<u64>,
     rules: Vec<String>,
     last_event: Instant,
@@ -145,22 +144,20 @@ impl Recorder {
 impl Record {
     /// Begins a run or continues it, and returns its index.
     pub(crate) fn begin(&mut self, run: &Run, is_baseline: bool) -> usize {
-        if let Some(index) = self.runs.iter().position(|known| known.id == run.id) {
+        if let Some(index) = self.runs.iter().position(|known| known.ids[0] == run.id) {
             self.set_active(index, true);
             self.touch(index);
             return index;
         }
-        let mut was_parallel = false;
+        let mut company = Company::Alone;
         for run in self.runs.iter_mut().filter(|run| run.is_active) {
-            (run.was_parallel, was_parallel) = (true, true);
+            (run.company, company) = (run.company.max(Company::Parallel), Company::Parallel);
         }
         self.runs.push(RecordedRun {
-            id: run.id.clone(),
-            other_id: run.other_id.clone(),
+            ids: run.ids().map(str::to_owned).collect(),
             is_active: true,
             is_baseline,
-            was_parallel,
-            is_ambiguous: false,
+            company,
             requests: BTreeSet::new(),
             rules: Vec::new(),
             last_event: Instant::now(),
@@ -189,13 +186,7 @@ impl Record {
 
     /// Sets the rules whose holds a run decides.
     pub(crate) fn set_rules(&mut self, run: usize, rules: Vec<String>) {
-        self.rules.extend(
-            rules
-                .iter()
-                .filter(|rule| !self.rules.contains(rule))
-                .cloned()
-                .collect::<Vec<_>>(),
-        );
+        self.rules.extend(rules.iter().cloned());
         self.runs[run].rules = rules;
     }
 
@@ -247,11 +238,7 @@ impl Record {
 
     /// Returns the numbers of all events so far.
     pub(crate) fn run_ids(&self) -> Vec<String> {
-        let ids = self
-            .runs
-            .iter()
-            .flat_map(|run| [&run.id].into_iter().chain(&run.other_id));
-        ids.cloned().collect()
+        self.runs.iter().flat_map(|run| run.ids.clone()).collect()
     }
 
     /// Returns the highest id so far.
@@ -284,17 +271,16 @@ impl Record {
     }
 
     pub(crate) fn has_ambiguous_run(&self) -> bool {
-        self.runs.iter().any(|run| run.is_ambiguous)
+        self.runs.iter().any(|run| run.company == Company::Ambiguous)
     }
 
     /// Brings a run up to date with all that was recorded for it.
     pub(crate) fn fill(&self, run: &mut Run) {
-        let Some(index) = self.runs.iter().position(|known| known.id == run.id) else {
+        let Some(index) = self.runs.iter().position(|known| known.ids[0] == run.id) else {
             return;
         };
         run.requests = self.requests(index).cloned().collect();
-        run.was_parallel = self.runs[index].was_parallel;
-        run.is_ambiguous = self.runs[index].is_ambiguous;
+        run.company = self.runs[index].company;
         let shared = self.runs[index].requests.intersection(&self.shared_requests);
         run.shared_requests = shared.copied().collect();
         let fired: BTreeSet<_> = run.requests.iter().flat_map(|request| &request.rules).collect();
@@ -381,7 +367,7 @@ impl Record {
             words.find_map(|word| Some((*self.objects.get(word)?)?.0).filter(is_usable))
         };
         let text = request.texts().collect::<Vec<_>>().join("\n");
-        let is_shown = |run: &RecordedRun| [&run.id].into_iter().chain(&run.other_id).any(|id| text.contains(id));
+        let is_shown = |run: &RecordedRun| run.ids.iter().any(|id| text.contains(id));
         let shown: Vec<_> = (0..self.runs.len()).filter(|run| is_shown(&self.runs[*run])).collect();
         if let Some(run) = shown.last().copied().or_else(by_object) {
             self.is_marked |= request.wrote();
@@ -420,7 +406,7 @@ impl Record {
     fn disown_neighbours(&mut self) {
         for (id, (owner, request)) in &mut self.requests {
             let is_others = |run: &mut usize| {
-                !request.mentions(&self.runs[*run].id)
+                !request.mentions(&self.runs[*run].ids[0])
                     && self.neighbours.as_ref().is_some_and(|others| others.sent(request))
             };
             if let Some(run) = owner.take_if(is_others) {
@@ -434,7 +420,9 @@ impl Record {
     fn mark_ambiguous(&mut self, runs: &[usize], request: &Request) {
         let active: Vec<_> = runs.iter().copied().filter(|run| self.runs[*run].is_active).collect();
         if active.len() > 1 && request.outcome == Some(Outcome::Accepted) && request.wrote() {
-            active.into_iter().for_each(|run| self.runs[run].is_ambiguous = true);
+            active
+                .into_iter()
+                .for_each(|run| self.runs[run].company = Company::Ambiguous);
         }
     }
 }

@@ -11,12 +11,10 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::time::{Instant, sleep_until};
 
 use super::executor::execute;
-use super::history::History;
-use super::recorder::Recorder;
+use super::playback::Playback;
 use super::rejections::Rejections;
 use super::session::{Pace, Session};
 use super::{failing_baseline, other_scopes, preparation};
-use crate::client::ModelSession;
 use crate::drill::assumption::is_excused;
 use crate::drill::error::DrillError;
 use crate::drill::findings::accept::mark_accepted;
@@ -68,25 +66,11 @@ pub(crate) async fn run(
         );
         return Err(DrillError::Workflow(text));
     }
-    let earlier_rejections = Rejections::read(options).await?;
-    let (recorder, stream) = Recorder::open(&options.client, !options.is_private).await?;
-    let model = ModelSession::open(
-        &options.client,
-        options.is_private,
-        options.model_retry,
-        &options.model_tools,
-    )
-    .await?;
-    let session = Session::new(options, recorder, model, earlier_rejections);
+    let (session, stream) = Session::open(options).await?;
     let mut scheduler = Scheduler {
         session: &session,
         steps,
-        pace: Pace {
-            quiet: options.quiet,
-            is_patient: false,
-            hold_limit: options.hold_limit,
-            may_advance_clock: true,
-        },
+        pace: Pace::of(options),
         is_aborted: false,
         is_extended: false,
         first_event: None,
@@ -147,7 +131,7 @@ fn final_doubt(options: &DrillOptions, outcome: &DrillOutcome, rejections: &Reje
     };
     let path = rejections.path(times as u64);
     let mut rejected = rejections.hosts().into_iter().chain(path);
-    let rejected = rejected.find(|call| !is_excused(&options.assumptions, call));
+    let rejected = rejected.find(|call| !is_excused(&options.spec.assume, call));
     let is_stopped = options.stop.is_cancelled() && outcome.pending.is_empty();
     let doubts = [
         (!blocked.is_empty()).then_some(Doubt::Blocked(blocked)),
@@ -168,7 +152,7 @@ struct Scheduler<'s> {
     /// Whether the extended scenarios have begun.
     is_extended: bool,
     /// The rest of the history in which an event comes again after all others.
-    first_event: Option<History>,
+    first_event: Option<(ScenarioName, Playback)>,
     /// The second faults that were planned so far.
     second_faults: Vec<ScenarioName>,
 }
@@ -218,7 +202,7 @@ impl Scheduler<'_> {
             if baseline_pace.is_patient {
                 self.pace.quiet *= 2;
             }
-            if self.pace.quiet >= options.timeout {
+            if self.pace.quiet >= options.spec.timeout {
                 let text = "the workflow still made calls long after it had seemed to end, so no count can be trusted. Let a run take longer (--timeout)";
                 return Err(DrillError::Workflow(text.to_owned()));
             }
@@ -233,9 +217,9 @@ impl Scheduler<'_> {
     /// Returns how many scenarios can run at one time.
     fn jobs(&self, outcome: &DrillOutcome) -> usize {
         let options = self.session.options;
-        let share_something = options.sweep.is_some() || options.redeliver_after.is_some() || outcome.shares_state;
+        let share_something = options.sweep.is_some() || options.spec.redeliver_after.is_some() || outcome.shares_state;
         if outcome.baseline.is_marked && !share_something && !options.traits().is_hosted() {
-            options.jobs
+            options.spec.jobs
         } else {
             1
         }
@@ -244,7 +228,7 @@ impl Scheduler<'_> {
     /// Returns a doubt if the TLS handshakes for an address failed in the runs without faults. A single one may be a browser's.
     async fn failed_handshake(&self) -> Result<Option<Doubt>, DrillError> {
         let mut addresses = self.session.rejections().await?.failed_handshakes(2).into_iter();
-        let undeclared = addresses.find(|address| !is_excused(&self.session.options.assumptions, address));
+        let undeclared = addresses.find(|address| !is_excused(&self.session.options.spec.assume, address));
         Ok(undeclared.map(Doubt::Handshake))
     }
 
@@ -326,7 +310,7 @@ impl Scheduler<'_> {
     fn record(&mut self, outcome: &mut DrillOutcome, result: ScenarioResult) {
         self.is_aborted |= match result.run.failure {
             Some(RunFailure::Worker(_)) => true,
-            Some(RunFailure::Timeout(_)) => !result.run.was_parallel,
+            Some(RunFailure::Timeout(_)) => !result.run.was_parallel(),
             None => false,
         };
         self.tell(DrillStep::Done(Box::new(result.clone())));
@@ -374,7 +358,7 @@ impl Scheduler<'_> {
 
     async fn wait_until_quiet(&self) {
         let Session { options, recorder, .. } = self.session;
-        let limit = Instant::now() + options.timeout;
+        let limit = Instant::now() + options.spec.timeout;
         while !options.stop.is_cancelled() {
             let end = limit.min(recorder.lock().last_call() + self.pace.quiet);
             if end <= Instant::now() {
@@ -386,7 +370,11 @@ impl Scheduler<'_> {
 
     fn estimate(&self, outcome: &DrillOutcome, jobs: usize) -> Duration {
         let times = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
-        let waiting = outcome.pending.iter().filter(|name| name.scenario.waits()).count();
+        let waiting = outcome
+            .pending
+            .iter()
+            .filter(|name| name.scenario.fault.waits())
+            .count();
         let runs = (outcome.baseline.run.took * 2 + Duration::from_millis(300))
             * times(outcome.pending.len().div_ceil(jobs.min(2)));
         if self.session.options.traits().is_hosted() {

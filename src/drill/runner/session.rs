@@ -3,6 +3,8 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use hyper::body::Incoming;
+
 use super::argument_trials::ArgumentTrials;
 use super::recorder::Recorder;
 use super::rejections::Rejections;
@@ -45,15 +47,26 @@ pub(crate) struct Pace {
     pub(crate) may_advance_clock: bool,
 }
 
-impl<'o> Session<'o> {
-    pub(crate) fn new(
-        options: &'o DrillOptions,
-        recorder: Recorder,
-        model: ModelSession,
-        earlier_rejections: Rejections,
-    ) -> Self {
-        let first_revision = recorder.lock().revision();
+impl Pace {
+    pub(crate) fn of(options: &DrillOptions) -> Self {
         Self {
+            quiet: options.spec.quiet,
+            is_patient: false,
+            hold_limit: options.spec.hold_limit,
+            may_advance_clock: true,
+        }
+    }
+}
+
+impl<'o> Session<'o> {
+    /// Begins a drill. The returned stream must be passed to the recorder.
+    pub(crate) async fn open(options: &'o DrillOptions) -> Result<(Self, Incoming), ClientError> {
+        let (client, spec) = (&options.client, &options.spec);
+        let earlier_rejections = Rejections::read(options).await?;
+        let (recorder, stream) = Recorder::open(client, !options.is_private).await?;
+        let model = ModelSession::open(client, options.is_private, !spec.no_model_retry, &spec.model_tool).await?;
+        let first_revision = recorder.lock().revision();
+        let session = Self {
             first_revision,
             failed_baseline: Mutex::default(),
             options,
@@ -69,7 +82,8 @@ impl<'o> Session<'o> {
             }),
             summed_rejections: Mutex::default(),
             leftovers: Mutex::default(),
-        }
+        };
+        Ok((session, stream))
     }
 
     /// Remembers a run without a fault if it has failed, and forgets an earlier one.
@@ -118,7 +132,7 @@ impl<'o> Session<'o> {
 
     /// Returns the arguments that the model makes up in a new run, or none for the server's setting.
     pub(super) fn tool_arguments(&self) -> Option<ToolArguments> {
-        self.options.model_arguments.or(self.argument_trials().current)
+        self.options.spec.model_arguments.or(self.argument_trials().current)
     }
 
     /// Returns whether each run begins with a reset of the server.

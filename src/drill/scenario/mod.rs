@@ -1,10 +1,12 @@
-//! The scenarios. Each is a named history: a short list of steps that the executor plays. To add one, add a row in `table`.
+//! The scenarios. Each is a row of `table`, and produces a `history`: the list of steps that the executor plays.
 
+mod history;
 mod name;
 mod table;
 
 use std::time::Duration;
 
+pub(crate) use self::history::{Fault, History, Place, Point, Step, Trigger, When};
 pub(crate) use self::name::ScenarioName;
 pub(crate) use self::table::{BASELINE, SCENARIOS};
 
@@ -18,47 +20,22 @@ pub(crate) struct Scenario {
     /// The column of the report's table that shows it.
     pub(crate) column: &'static str,
     pub(crate) subject: Subject,
-    pub(crate) steps: &'static [Step],
+    /// Its steps for the first call or read.
+    steps: &'static [Step],
     /// Whether it runs after the basic scenarios.
     pub(crate) is_extended: bool,
     /// The basic scenario whose `--skip` leaves this one out too.
     variant_of: Option<&'static str>,
-    /// The moment of its fault, as its steps have it.
+    /// The place of its fault, as its steps have it. The plan and the report read this, and the following fields.
+    pub(crate) place: Option<Place>,
     pub(crate) point: Point,
-    /// The kind of that fault.
     pub(crate) fault: Injection,
     /// How its event first comes again.
     pub(crate) redelivery: Redelivery,
 }
 
-/// One step of a history.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
-    /// From now on, a fault waits for its request.
-    Fault(Point, Injection),
-    Deliver(Delivery),
-    /// Other events are handled.
-    OtherEvents,
-    Redeliver(Redelivery),
-    /// The sweeper runs, a late commit lands, and the schedule fires again. Every history ends with this.
-    Sweep,
-    /// The clock advances by [`LATER_WORK`], so that providers do their own work. All runs share this step.
-    DaysPass,
-}
-
 /// The time in which a provider collects an open invoice, or retries a declined one.
 pub(crate) const LATER_WORK: Duration = Duration::from_hours(4 * 24);
-
-/// How an event first arrives.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Delivery {
-    Once,
-    Twice,
-    /// At the same moment as a different event.
-    WithOther,
-    /// Once, and then again and again while its call is held.
-    WhileHeld,
-}
 
 /// What a scenario is run for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,22 +50,10 @@ pub(crate) enum Subject {
     Recovery,
 }
 
-/// The moment at which a fault meets its request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Point {
-    BeforeCommit,
-    AfterCommit,
-    /// Before the commit of the call that follows it.
-    NextCall,
-    /// At no single call.
-    Event,
-    /// On the way to recovery: after the first fault, or in a repeated delivery.
-    Recovery,
-}
-
 /// What is done to the request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Injection {
+    #[default]
     None,
     /// The connection closes.
     Drop,
@@ -116,14 +81,12 @@ pub(crate) enum Injection {
     Align,
 }
 
-/// When the event comes again. It always does so once after an error, as from a webhook sender or a queue.
+/// How the event of a scenario comes again. It always does so once after an error, as from a webhook sender or a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Redelivery {
     AfterError,
     /// Also after a success, with this pause.
     Always(Duration),
-    /// As it did before, if a fault has met the latest delivery.
-    AfterFault,
     Concurrent,
     /// Again and again while the call is held.
     WhileHeld,
@@ -151,28 +114,39 @@ pub(crate) enum Applies {
     SeveralRecipients,
 }
 
-impl Scenario {
+impl Injection {
     /// Returns whether it can take as long as the hold limit.
-    pub(crate) fn waits(&self) -> bool {
-        matches!(self.fault, Injection::Hold | Injection::CommitLate)
+    pub(crate) fn waits(self) -> bool {
+        matches!(self, Self::Hold | Self::CommitLate)
     }
 
-    pub(crate) fn has(&self, step: Step) -> bool {
-        self.steps.contains(&step)
+    /// Returns whether it tells the client for certain that the call did not take effect, and would not on a plain retry.
+    pub(crate) fn is_refusal(self) -> bool {
+        matches!(self, Self::Decline | Self::RejectRecipient(_))
     }
+}
 
+impl Scenario {
     pub(crate) fn has_two_events(&self) -> bool {
-        self.has(Step::Deliver(Delivery::WithOther))
+        self.has_other_job() && self.redelivery == Redelivery::Concurrent
     }
 
-    /// Returns whether its fault tells the client for certain that the call did not take effect, and would not on a plain retry.
-    pub(crate) fn is_refusal(&self) -> bool {
-        matches!(self.fault, Injection::Decline | Injection::RejectRecipient(_))
+    /// Returns whether another event is handled before its own comes again.
+    pub(crate) fn has_event_between(&self) -> bool {
+        self.has_other_job() && !self.has_two_events()
+    }
+
+    fn has_other_job(&self) -> bool {
+        self.steps.contains(&Step::deliver(1))
+    }
+
+    pub(crate) fn lets_days_pass(&self) -> bool {
+        self.steps.contains(&Step::Advance(LATER_WORK))
     }
 
     /// Returns whether its fault tells the client for certain that the call did not take effect, also if only for now.
     pub(crate) fn refuses(&self) -> bool {
-        self.is_refusal() || matches!(self.fault, Injection::Refuse(_))
+        self.fault.is_refusal() || matches!(self.fault, Injection::Refuse(_))
     }
 
     /// Returns whether its fault leaves the client without knowledge of whether the call took effect.
@@ -182,7 +156,7 @@ impl Scenario {
 
     /// Returns whether its call has taken effect when the fault comes.
     pub(crate) fn commits(&self) -> bool {
-        matches!(self.point, Point::AfterCommit | Point::NextCall)
+        self.point == Point::AfterCommit || self.place == Some(Place::Call(1))
     }
 
     /// Returns whether a second fault can follow in this scenario, and make something happen twice there.
@@ -190,7 +164,7 @@ impl Scenario {
         use Injection::{CommitLate, DropAndLag, DropEveryTry};
         let is_simple = matches!(self.redelivery, Redelivery::AfterError | Redelivery::Always(_))
             && !matches!(self.fault, DropEveryTry | DropAndLag | CommitLate)
-            && !(self.subject == Subject::Recovery || self.has(Step::OtherEvents) || self.has(Step::DaysPass));
+            && !(self.subject == Subject::Recovery || self.has_other_job() || self.lets_days_pass());
         let fits = match second.fault {
             Injection::FailRead => self.commits() || self.fault == Injection::None,
             Injection::Kill => !self.is_extended && !matches!(self.fault, Injection::Kill | Injection::None),

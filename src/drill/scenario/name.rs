@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::{BASELINE, Injection, Point, SCENARIOS, Scenario, Step, Subject};
+use super::{BASELINE, History, Injection, Place, Redelivery, SCENARIOS, Scenario, Step, Subject, When};
 
 /// A scenario at a call or a read. Without a number it stands for the scenario at all of them, or for one about the event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,18 +95,35 @@ impl ScenarioName {
 
     /// Returns the call that meets the first fault.
     pub(crate) fn faulted_call(self) -> Option<usize> {
-        Some(self.call? + usize::from(self.scenario.point == Point::NextCall))
+        Some(self.call? + usize::from(self.scenario.place == Some(Place::Call(1))))
     }
 
-    /// Returns its whole history. A second fault waits from the first fault on, or else from the end of the first delivery.
-    pub(crate) fn steps(self) -> Vec<Step> {
+    /// Returns its history. A second fault waits from the first fault on, or else from the end of the first delivery.
+    pub(crate) fn history(self) -> History {
         let mut steps = self.scenario.steps.to_vec();
         if let Some([fault, rest @ ..]) = self.second.map(|second| second.steps) {
             steps.insert(1, *fault);
             steps.extend(rest);
         }
         steps.push(Step::Sweep);
-        steps
+        for step in &mut steps {
+            match step {
+                Step::Fault(fault) => match &mut fault.place {
+                    Place::Call(call) => *call += self.call.unwrap_or_default(),
+                    Place::Read(read) => *read += self.read.unwrap_or_default(),
+                    Place::EveryCall | Place::Recovery => {}
+                },
+                // After a second fault, the event comes again as it did after the first.
+                Step::Redeliver {
+                    when: When::AfterFault { even_after_success },
+                    ..
+                } => {
+                    *even_after_success = matches!(self.scenario.redelivery, Redelivery::Always(_));
+                }
+                _ => {}
+            }
+        }
+        History { steps }
     }
 
     /// Returns the name without its number.

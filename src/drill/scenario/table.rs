@@ -2,88 +2,103 @@
 
 use std::time::Duration;
 
-use super::{Applies, Delivery, Injection, Point, Redelivery, Scenario, Step, Subject};
+use super::{Applies, Fault, Injection, LATER_WORK, Place, Point, Redelivery, Scenario, Step, Subject, Trigger, When};
 
 /// The run without a fault, with which all others are compared.
 pub(crate) static BASELINE: Scenario = row("baseline", "baseline", Subject::Event, "nothing fails", &[DELIVER]);
 
-const DELIVER: Step = Step::Deliver(Delivery::Once);
-const AGAIN_AFTER_ERROR: Step = Step::Redeliver(Redelivery::AfterError);
-const AGAIN_AFTER_FAULT: Step = Step::Redeliver(Redelivery::AfterFault);
-const AGAIN_AT_ONCE: Step = Step::Redeliver(Redelivery::Always(Duration::ZERO));
-const AGAIN_LATER: Step = Step::Redeliver(Redelivery::Always(Duration::from_secs(2)));
+const DELIVER: Step = Step::deliver(0);
+const AGAIN_AFTER_ERROR: Step = again(0, When::AfterError);
+const AGAIN_AT_ONCE: Step = again(0, When::Always(Duration::ZERO));
+const AGAIN_LATER: Step = again(0, When::Always(Duration::from_secs(2)));
 
 /// All scenarios. Of those that show one finding, the first is given as its example, so the quick ones come first.
 #[rustfmt::skip]
 pub(crate) static SCENARIOS: &[Scenario] = {
     use Applies::{Email, Http, LaggingSearch, NoCallBefore, NotSql, Payment, Repeatable, SeveralRecipients, Sql};
     use Injection::{Align, CommitLate, Decline, Drop, DropAndLag, DropEveryTry, Error, FailRead, Hold, Kill, Refuse, RejectRecipient};
-    use Point::{AfterCommit, BeforeCommit, NextCall};
-    use Step::{DaysPass, Deliver, Fault, OtherEvents, Redeliver};
+    use Point::{AfterCommit, BeforeCommit};
     use Subject::{Call, Event, Read, Recovery};
     const ANY_CALL: Subject = Call(Applies::Always);
+    const AGAIN_AFTER_FAULT: Step = again(0, When::AfterFault { even_after_success: false });
+    const fn align(job: usize) -> Step { fault(job, Place::EveryCall, BeforeCommit, Align) }
+    const fn at_call(point: Point, kind: Injection) -> Step { fault(0, Place::Call(0), point, kind) }
     &[
         row("never-arrived", "not arrived", ANY_CALL, "{call} never arrives",
-            &[Fault(BeforeCommit, Drop), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(BeforeCommit, Drop), DELIVER, AGAIN_AFTER_ERROR]),
         row("no-answer", "no response", ANY_CALL, "the response to {call} is lost",
-            &[Fault(AfterCommit, Drop), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(AfterCommit, Drop), DELIVER, AGAIN_AFTER_ERROR]),
         row("error-answer", "error", ANY_CALL, "{call} commits but gets a gateway error",
-            &[Fault(AfterCommit, Error(None)), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(AfterCommit, Error(None)), DELIVER, AGAIN_AFTER_ERROR]),
         row("error-500", "error", Call(Http), "{call} commits but gets a 500",
-            &[Fault(AfterCommit, Error(Some(500))), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(AfterCommit, Error(Some(500))), DELIVER, AGAIN_AFTER_ERROR]),
         row("error-503", "error", Call(Http), "{call} commits but gets a 503",
-            &[Fault(AfterCommit, Error(Some(503))), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(AfterCommit, Error(Some(503))), DELIVER, AGAIN_AFTER_ERROR]),
         row("error-504", "error", Call(Http), "{call} commits but gets a 504",
-            &[Fault(AfterCommit, Error(Some(504))), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(AfterCommit, Error(Some(504))), DELIVER, AGAIN_AFTER_ERROR]),
         row("rate-limited", "not arrived", Call(Http), "{call} is rejected with a 429",
-            &[Fault(BeforeCommit, Refuse(Some(429))), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(BeforeCommit, Refuse(Some(429))), DELIVER, AGAIN_AFTER_ERROR]),
         row("commit-fails", "not arrived", Call(Sql), "the commit of {call} fails",
-            &[Fault(BeforeCommit, Refuse(None)), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(BeforeCommit, Refuse(None)), DELIVER, AGAIN_AFTER_ERROR]),
         row("outage", "no response", Call(Repeatable), "every try of {call} loses its response",
-            &[Fault(AfterCommit, DropEveryTry), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(AfterCommit, DropEveryTry), DELIVER, AGAIN_AFTER_ERROR]),
         row("search-lag", "no response", Call(LaggingSearch), "the response to {call} is lost and no search finds it yet",
-            &[Fault(AfterCommit, DropAndLag), DELIVER, AGAIN_AT_ONCE]),
+            &[at_call(AfterCommit, DropAndLag), DELIVER, AGAIN_AT_ONCE]),
         row("killed", "killed", ANY_CALL, "the process is killed before the response to {call}",
-            &[Fault(AfterCommit, Kill), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(AfterCommit, Kill), DELIVER, AGAIN_AFTER_ERROR]),
         row("killed-after", "killed", ANY_CALL, "the process is killed after {call}",
-            &[Fault(NextCall, Kill), DELIVER, AGAIN_AFTER_ERROR]),
+            &[fault(0, Place::Call(1), BeforeCommit, Kill), DELIVER, AGAIN_AFTER_ERROR]),
         row("killed-before", "killed", Call(NoCallBefore), "the process is killed before {call} commits",
-            &[Fault(BeforeCommit, Kill), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(BeforeCommit, Kill), DELIVER, AGAIN_AFTER_ERROR]),
         row("twins", "event again", Event, "the {event} arrives twice at once",
-            &[Fault(Point::Event, Align), Deliver(Delivery::Twice), AGAIN_AFTER_ERROR]),
+            &[align(0), Step::Start { job: 0 }, DELIVER, AGAIN_AFTER_ERROR]),
         row("redelivered-later", "event again", Event, "the {event} arrives again after a success",
             &[DELIVER, AGAIN_LATER]),
         row("hang", "timeout", ANY_CALL, "the response to {call} does not come",
-            &[Fault(AfterCommit, Hold), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(AfterCommit, Hold), DELIVER, AGAIN_AFTER_ERROR]),
         row("lease", "event again", ANY_CALL, "the {event} arrives again while {call} waits for its response",
-            &[Fault(AfterCommit, Hold), Deliver(Delivery::WhileHeld), AGAIN_AFTER_ERROR]),
+            &[at_call(AfterCommit, Hold), again(0, When::WhileHeld), DELIVER, AGAIN_AFTER_ERROR]),
         row("late-commit", "timeout", Call(NotSql), "{call} commits after its client gave up",
-            &[Fault(BeforeCommit, CommitLate), DELIVER, AGAIN_AFTER_ERROR]),
+            &[at_call(BeforeCommit, CommitLate), DELIVER, AGAIN_AFTER_ERROR]),
         row("manual-retry", "no response", ANY_CALL, "the response to {call} is lost and a person presses Retry",
-            &[Fault(AfterCommit, Drop), DELIVER, Redeliver(Redelivery::ManualRetry)]),
+            &[at_call(AfterCommit, Drop), DELIVER, Step::Deliver { job: 0, trigger: Trigger::ManualRetry }]),
 
         row("two-events", "two events", Event, "two different {event}s arrive at once",
-            &[Fault(Point::Event, Align), Deliver(Delivery::WithOther), AGAIN_AFTER_ERROR]).extended(),
+            &[align(0), align(1), Step::Start { job: 0 }, Step::deliver(1), AGAIN_AFTER_ERROR, again(1, When::AfterError)]).extended(),
         row("redelivered-last", "event again", Event, "the {event} arrives again after other {event}s",
-            &[DELIVER, OtherEvents, AGAIN_AT_ONCE]).variant_of("redelivered-later"),
+            &[DELIVER, Step::deliver(1), AGAIN_AT_ONCE]).variant_of("redelivered-later"),
         row("read-fails", "read fails", Read, "{call} gets a 503 on every try",
-            &[Fault(BeforeCommit, FailRead), DELIVER, AGAIN_AT_ONCE]).extended(),
+            &[fault(0, Place::Read(0), BeforeCommit, FailRead), DELIVER, AGAIN_AT_ONCE]).extended(),
         row("declined", "refused", Call(Payment), "{call} is declined",
-            &[Fault(BeforeCommit, Decline), DELIVER, AGAIN_AT_ONCE]).extended(),
+            &[at_call(BeforeCommit, Decline), DELIVER, AGAIN_AT_ONCE]).extended(),
         row("recipient-rejected", "refused", Call(Email), "one recipient of {call} is rejected",
-            &[Fault(BeforeCommit, RejectRecipient(550)), DELIVER, AGAIN_AT_ONCE]).extended(),
+            &[at_call(BeforeCommit, RejectRecipient(550)), DELIVER, AGAIN_AT_ONCE]).extended(),
         row("recipient-deferred", "refused", Call(SeveralRecipients), "one recipient of {call} is deferred",
-            &[Fault(BeforeCommit, RejectRecipient(450)), DELIVER, AGAIN_AT_ONCE]).extended(),
+            &[at_call(BeforeCommit, RejectRecipient(450)), DELIVER, AGAIN_AT_ONCE]).extended(),
         row("lookup-fails", "read fails", Recovery, "a read on the way to recovery gets a 503 on every try",
-            &[Fault(Point::Recovery, FailRead), AGAIN_AFTER_FAULT, AGAIN_AFTER_FAULT, AGAIN_AFTER_FAULT]).extended(),
+            &[fault(0, Place::Recovery, BeforeCommit, FailRead), AGAIN_AFTER_FAULT, AGAIN_AFTER_FAULT, AGAIN_AFTER_FAULT]).extended(),
         row("recovery-no-answer", "second fault", Recovery, "a call on the way to recovery loses its response",
-            &[Fault(Point::Recovery, Drop), AGAIN_AFTER_FAULT, AGAIN_AFTER_FAULT]).extended(),
+            &[fault(0, Place::Recovery, AfterCommit, Drop), AGAIN_AFTER_FAULT, AGAIN_AFTER_FAULT]).extended(),
         row("killed-in-pause", "second fault", Recovery, "the process is killed in the pause before its retry",
-            &[Fault(Point::Recovery, Kill)]).variant_of("killed"),
+            &[fault(0, Place::Recovery, BeforeCommit, Kill)]).variant_of("killed"),
         row("days-pass", "days later", Event, "four days pass",
-            &[DaysPass]).extended(),
+            &[Step::Advance(LATER_WORK)]).extended(),
     ]
 };
+
+const fn fault(job: usize, place: Place, point: Point, kind: Injection) -> Step {
+    Step::Fault(Fault {
+        job,
+        place,
+        occurrence: 1,
+        point,
+        kind,
+    })
+}
+
+const fn again(job: usize, when: When) -> Step {
+    Step::Redeliver { job, when }
+}
 
 const fn row(
     name: &'static str,
@@ -100,7 +115,8 @@ const fn row(
         steps,
         is_extended: false,
         variant_of: None,
-        point: Point::Event,
+        place: None,
+        point: Point::BeforeCommit,
         fault: Injection::None,
         redelivery: Redelivery::AfterError,
     };
@@ -108,11 +124,20 @@ const fn row(
     let mut rest = steps;
     while let [earlier @ .., step] = rest {
         match *step {
-            Step::Fault(point, fault) => (scenario.point, scenario.fault) = (point, fault),
-            Step::Deliver(Delivery::Twice | Delivery::WithOther) => scenario.redelivery = Redelivery::Concurrent,
-            Step::Deliver(Delivery::WhileHeld) => scenario.redelivery = Redelivery::WhileHeld,
-            Step::Redeliver(redelivery) => scenario.redelivery = redelivery,
-            Step::Deliver(Delivery::Once) | Step::OtherEvents | Step::Sweep | Step::DaysPass => {}
+            Step::Fault(one) => {
+                (scenario.place, scenario.point, scenario.fault) = (Some(one.place), one.point, one.kind)
+            }
+            Step::Start { .. } => scenario.redelivery = Redelivery::Concurrent,
+            Step::Deliver {
+                trigger: Trigger::ManualRetry,
+                ..
+            } => scenario.redelivery = Redelivery::ManualRetry,
+            Step::Redeliver { when, .. } => match when {
+                When::Always(pause) => scenario.redelivery = Redelivery::Always(pause),
+                When::WhileHeld => scenario.redelivery = Redelivery::WhileHeld,
+                When::AfterError | When::AfterFault { .. } => {}
+            },
+            Step::Deliver { .. } | Step::Advance(_) | Step::Sweep => {}
         }
         rest = earlier;
     }

@@ -20,7 +20,7 @@ pub(crate) use self::triggered::TriggeredEvent;
 pub(crate) use self::url::{EventRequest, UrlTarget};
 pub(crate) use self::worker::{StartedWorker, WorkerCommands};
 use super::error::DrillError;
-use super::observed::{CallOrigin, NodeAdvice, Repeat, Request, TriggerEnd, TryReason};
+use super::observed::{CallOrigin, NodeAdvice, Note, Repeat, Request, TriggerEnd, TryReason};
 use super::verdict::Doubt;
 
 /// Something that handles an event. The methods with a default are for a target that the drill hosts.
@@ -28,7 +28,7 @@ pub(crate) trait Target: Debug + Send + Sync {
     /// Returns what is known about it before the first run.
     fn traits(&self) -> &TargetTraits;
 
-    /// Starts it once, with the number of an event in place of `{run}`. One run may have two events.
+    /// Starts it once, with the number of an event in place of `{run}`. One run may have several events.
     fn start(&self, run_id: &str, reason: TryReason) -> Started<'_>;
 
     /// Sets up a run, before its first start.
@@ -37,8 +37,8 @@ pub(crate) trait Target: Debug + Send + Sync {
     }
 
     /// Returns what it saw in the run, or `None` while it still works on it.
-    fn idle(&self) -> BoxFuture<'_, Result<Option<RunNotes>, DrillError>> {
-        ready(Ok(Some(RunNotes::default()))).boxed()
+    fn idle(&self) -> BoxFuture<'_, Result<Option<Vec<Note>>, DrillError>> {
+        ready(Ok(Some(Vec::new()))).boxed()
     }
 
     /// Tells it that a fault has met the call with this origin.
@@ -92,15 +92,6 @@ pub(crate) enum RunSetup {
     Concurrent,
     /// The node of this name gives up soon.
     ShortTimeout(String),
-}
-
-/// What a hosted target saw in one run.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct RunNotes {
-    /// Whether its sweeper asked for a person.
-    pub(crate) sweeper_alerted: bool,
-    /// Whether a sub-workflow failed while no caller waited for it.
-    pub(crate) has_detached_failure: bool,
 }
 
 /// What a hosted target adds to the report.

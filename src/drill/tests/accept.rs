@@ -94,7 +94,7 @@ fn a_finding_says_how_to_accept_it_and_an_email_names_both_choices() {
 #[test]
 fn an_accepted_duplicate_stays_in_the_table_although_its_fault_did_not_happen_as_described() {
     let (name, mut run) = retried(3);
-    run.client_waited = true;
+    run.faults[0].state = crate::drill::observed::FaultState::ClientWaited;
     let json = report::set::json(&accepting(&[RETRY], [receipts(vec![(name, run)])]));
     assert_eq!(json["table"]["rows"][0]["cells"][0]["mark"], "○", "{json:#}");
 }

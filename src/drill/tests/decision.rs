@@ -33,10 +33,7 @@ fn safe() -> DrillOutcome {
 #[test]
 fn a_drill_passes_only_if_it_has_tried_a_scenario() {
     decides(&safe(), "safe", Exit::Success);
-    let outwaited = Run {
-        client_waited: true,
-        ..run(3).sends_receipt()
-    };
+    let outwaited = run(3).sends_receipt().with_fault_state(super::FaultState::ClientWaited);
     for runs in [Vec::new(), vec![("1:hang", outwaited)]] {
         let drill = outcome(baseline(Run::sends_receipt), runs);
         decides(&drill, "no-scenario", Exit::Inconclusive);
@@ -48,7 +45,7 @@ fn scenarios_that_a_stale_lock_keeps_from_starting_are_blocked() {
     let mut drill = safe();
     drill.pending.push("two-events".parse().unwrap());
     decides(&drill, "unfinished", Exit::Inconclusive);
-    let closing = super::ScenarioResult::new(&drill.baseline, "baseline".parse().unwrap(), run(4));
+    let closing = super::ScenarioResult::of(&drill.baseline, "baseline", run(4));
     drill.closing_runs.push(closing);
     drill.conclude();
     decides(&drill, "blocked-scenarios", Exit::Inconclusive);
@@ -211,5 +208,5 @@ fn a_decline_with_201_that_is_replayed_with_200_is_a_failure_too() {
         .change_last(|request| request.status = Some(201));
     let replayed = job(declined.starts(TryReason::AfterSuccess)).without_effect(Outcome::Replayed);
     let replayed = replayed.change_last(|request| request.status = Some(200));
-    assert_eq!(replayed.failures().count(), 2);
+    assert_eq!(replayed.failures().len(), 2);
 }

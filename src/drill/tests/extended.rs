@@ -79,8 +79,8 @@ impl Run {
 
     fn starts_other(self) -> Self {
         let mut run = self.starts(TryReason::First);
-        run.other_id = Some(OTHER.to_owned());
-        run.tries.last_mut().unwrap().is_other = true;
+        run.more_ids.push(OTHER.to_owned());
+        run.tries.last_mut().unwrap().job = 1;
         run
     }
 
@@ -236,7 +236,7 @@ fn second_faults_are_planned_where_a_run_has_recovered_in_a_new_way() {
     let target = CommandTarget::new(vec!["job".to_owned()], std::collections::BTreeMap::new(), None);
     let options = options_for(Arc::new(target));
     let planned = |runs: Vec<(&str, Run)>| {
-        let result = |(name, run): (&str, Run)| ScenarioResult::new(&baseline, name.parse().unwrap(), run);
+        let result = |(name, run): (&str, Run)| ScenarioResult::of(&baseline, name, run);
         let results: Vec<_> = runs.into_iter().map(result).collect();
         let planned = second_faults(&options, &baseline, &results).into_iter();
         planned.map(|(name, _)| name.to_string()).collect::<Vec<_>>()
@@ -370,13 +370,13 @@ fn an_email_on_the_way_to_recovery_may_repeat_only_as_an_alert() {
         ("buyer@example.com", "duplicate", "is sent again"),
         ("ops@example.com", "safe", "an alert that may go out twice"),
     ] {
-        let mut lost = run(3)
+        let lost = run(3)
             .charges()
             .fails(Outcome::Failed)
             .exits_with_error()
             .mails(to, "Please pay {run}")
+            .next_fault()
             .loses_response();
-        lost.second_faults.push(lost.last_id());
         let again = lost.mails(to, "Please pay {run}");
         expect(&one(job, "1:never-arrived+recovery-no-answer", again), verdict, &[part]);
     }

@@ -13,7 +13,7 @@ fn sends_tickets(run: Run) -> Run {
 #[test]
 fn each_of_many_like_calls_is_counted_for_itself() {
     let repeated = sends_tickets(run(3)).mails("buyer@example.com", "Seat 170 of {run}");
-    let result = ScenarioResult::new(&baseline(sends_tickets), "twins".parse().unwrap(), repeated);
+    let result = ScenarioResult::of(&baseline(sends_tickets), "twins", repeated);
     let expected: Vec<_> = (0..300).map(|seat| 1 + usize::from(seat == 170)).collect();
     assert_eq!(result.judgement.counts, expected);
 }
@@ -21,7 +21,7 @@ fn each_of_many_like_calls_is_counted_for_itself() {
 #[test]
 fn a_run_is_judged_again_only_if_it_has_changed() {
     let baseline = baseline(Run::sends_receipt);
-    let mut result = ScenarioResult::new(&baseline, "twins".parse().unwrap(), run(3).sends_receipt());
+    let mut result = ScenarioResult::of(&baseline, "twins", run(3).sends_receipt());
     let first = result.cache.clone().unwrap();
     result.judge_again(&baseline);
     assert!(Arc::ptr_eq(&first, result.cache.as_ref().unwrap()));

@@ -14,12 +14,13 @@ use super::recording::{RecordedResult, RecordedRuns};
 use crate::client::SuiteClient;
 use crate::drill::findings::accept::mark_accepted;
 use crate::drill::findings::collect_advice;
-use crate::drill::options::{ClockAccess, DrillOptions};
+use crate::drill::options::DrillOptions;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::plan::Plan;
 use crate::drill::report;
 use crate::drill::runner::preparation::{assumptions, complete_baseline};
 use crate::drill::scenario::{SCENARIOS, ScenarioName};
+use crate::drill::spec::DrillSpec;
 use crate::drill::target::{CommandTarget, Target};
 use crate::drill::verdict::{Baseline, ScenarioResult};
 
@@ -63,8 +64,8 @@ pub(crate) fn options_for(target: Arc<dyn Target>) -> DrillOptions {
     };
     DrillOptions {
         is_private: true,
-        clock: ClockAccess::Owned,
-        ..DrillOptions::new(client, target, CancellationToken::new())
+        owns_server: true,
+        ..DrillOptions::new(DrillSpec::usual(), client, target, CancellationToken::new())
     }
 }
 
@@ -75,7 +76,7 @@ pub(crate) fn replay(
         scenarios,
     }: RecordedRuns,
 ) -> DrillOutcome {
-    let provisional = Baseline::new(first.clone(), &first, &options.assumptions);
+    let provisional = Baseline::new(first.clone(), &first, &options.spec.assume);
     let mut baseline = Baseline::new(first, &second, &assumptions(options, &provisional));
     complete_baseline(options, &mut baseline);
     baseline.is_async = scenarios.is_async;
@@ -89,7 +90,7 @@ pub(crate) fn replay(
             is_confirmed: recorded.is_confirmed,
             is_unsteady: recorded.is_unsteady,
             disagreement: recorded.disagreement,
-            ..ScenarioResult::new(&baseline, recorded.scenario.parse().unwrap(), recorded.run)
+            ..ScenarioResult::of(&baseline, &recorded.scenario, recorded.run)
         }
     };
     for result in scenarios.results {
@@ -203,7 +204,7 @@ fn each_scenario_has_a_recording() {
                 recorded.extend(
                     results
                         .flatten()
-                        .map(|one| one["scenario"].as_str().unwrap().parse().unwrap()),
+                        .map(|one| one["scenario"].as_str().unwrap().parse::<ScenarioName>().unwrap()),
                 );
                 // All runs share this scenario, so it has no run of its own.
                 recorded.extend(scenarios["later_in_baseline"].is_array().then(ScenarioName::days_pass));

@@ -1,7 +1,7 @@
 //! The table and the last lines of a report.
 
 use super::{baseline, outcome, run};
-use crate::drill::observed::{Run, TryReason};
+use crate::drill::observed::{FaultState, Run, TryReason};
 use crate::drill::report;
 use crate::ledger::Outcome;
 
@@ -44,10 +44,7 @@ fn cells_say_in_words_what_happened_and_the_legend_explains_their_signs() {
 
 #[test]
 fn each_gap_has_a_line_and_the_counts_add_up() {
-    let outwaited = Run {
-        client_waited: true,
-        ..job(run(4))
-    };
+    let outwaited = job(run(4)).with_fault_state(FaultState::ClientWaited);
     let mut drill = outcome(baseline(job), vec![("twins", job(run(3))), ("1:hang", outwaited)]);
     drill.planned = drill.results.iter().map(|result| result.name).collect();
     drill.omit("killed", "needs --worker-kill");

@@ -10,7 +10,7 @@ use super::signature::{Signature, TargetPattern, masked, without_run};
 use super::state;
 use super::state::{Effect, KEY_FIELD, request_signature};
 use crate::drill::assumption::Assumption;
-use crate::drill::observed::{CallOrigin, Request, Run, TryReason};
+use crate::drill::observed::{CallOrigin, Note, Request, Run, TryReason};
 use crate::ledger::Outcome;
 use crate::ledger::summary::Transport;
 
@@ -157,7 +157,7 @@ impl Baseline {
         let mut baseline = Self {
             patterns: patterns.collect(),
             reads: reads(&first, &partners),
-            is_async: runs.iter().any(|run| run.outlived_trigger),
+            is_async: runs.iter().any(|run| run.has(Note::OutlivedTrigger)),
             is_marked: runs.into_iter().all(is_marked),
             assumptions: assumptions.to_vec(),
             ..Self::default()

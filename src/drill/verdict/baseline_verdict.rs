@@ -72,16 +72,19 @@ pub(crate) fn judge_baseline(baseline: &Baseline, others: &[&Run]) -> Judgement 
             "Runs without any fault differ: only some of them call {endpoint}."
         ))
     });
-    judgement.doubt = judgement.doubt.take().or(rejected).or(varies);
-    judgement.weigh_unmodelled(baseline, &baseline.run);
+    let unmodelled = judgement.set_aside_unmodelled(baseline, &baseline.run);
     let reused =
         reused_key(&baseline.run).and_then(|first| baseline.calls.iter().position(|call| call.request.id == first.id));
     judgement.loss = reused.map(Loss::ReusedKey);
     let unmatched = update_without_match(&baseline.run, &baseline.assumptions);
+    let unmatched = unmatched.map(|endpoint| Doubt::NoMatch(endpoint.to_owned()));
     judgement.doubt = judgement
         .doubt
         .take()
-        .or(unmatched.map(|endpoint| Doubt::NoMatch(endpoint.to_owned())));
+        .or(rejected)
+        .or(varies)
+        .or(unmodelled)
+        .or(unmatched);
     judgement
 }
 

@@ -187,13 +187,12 @@ impl Candidate<'_> {
     /// Returns whether a request failed before it, in the same try of the job.
     fn follows_failure(&self) -> bool {
         let (run, own) = (self.run, self.effect.request.id);
-        run.failures()
-            .any(|id| id < own && run.try_number(id) == run.try_number(own))
+        (run.failures().iter()).any(|id| *id < own && run.try_number(*id) == run.try_number(own))
     }
 
     fn reading_of_message(&self, overlap: Overlap) -> Reading {
         let Self { run, found, effect, .. } = self;
-        let mut failed = run.requests.iter().filter(|request| run.failed.contains(&request.id));
+        let mut failed = run.requests.iter().filter(|request| run.failed().contains(&request.id));
         // A recipient who changes from run to run matches any, but a retry goes to that of its own run.
         let is_other_recipient = effect.is_modelled()
             && effect.target != self.expected.effect.target
@@ -207,7 +206,7 @@ impl Candidate<'_> {
             } else {
                 Reading::Extra
             }
-        } else if self.was_addressed || run.failed.is_empty() {
+        } else if self.was_addressed || run.failed().is_empty() {
             Reading::SameWork
         } else if overlap.is_mostly_new {
             // Nothing asks for a retry when another call has failed, and an alert may quote a short message.

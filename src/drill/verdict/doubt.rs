@@ -1,12 +1,10 @@
 //! The reasons why a run proves nothing.
 
-use std::sync::Arc;
-
 use super::baseline::Baseline;
 use super::state::Effect;
 use super::unmodelled::UnmodelledCall;
-use crate::drill::observed::{EndKind, Request, Run, RunFailure, TryReason};
-use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
+use crate::drill::observed::{Company, EndKind, FaultState, Request, Run, RunFailure, TryReason};
+use crate::drill::scenario::Place;
 use crate::firewall::BlockedCall;
 use crate::ledger::summary::{Category, Transport};
 use crate::ledger::{Fate, Outcome};
@@ -70,64 +68,57 @@ impl Doubt {
     }
 }
 
-/// Returns why a run did not go as its scenario says.
-pub(crate) fn of_run(name: ScenarioName, run: &Run) -> Option<Doubt> {
-    if let Some(failure) = &run.failure {
-        return Some(Doubt::RunFailed(failure.clone()));
-    }
-    if run.is_ambiguous {
-        return Some(Doubt::Disturbed(
-            "A call came that could belong to several runs.".to_owned(),
-        ));
-    }
-    let has_fired = run.fired && (name.second.is_none() || !run.second_faults.is_empty());
-    disturbance(name, run)
-        .map(Doubt::Disturbed)
-        .or((!has_fired).then_some(Doubt::NotFired))
+/// Returns what has happened in a run that its history does not call for.
+pub(super) fn of_run(run: &Run) -> Option<Doubt> {
+    let ambiguity =
+        (run.company == Company::Ambiguous).then(|| "A call came that could belong to several runs.".to_owned());
+    (run.failure.clone().map(Doubt::RunFailed)).or(ambiguity.or_else(|| disturbance(run)).map(Doubt::Disturbed))
+}
+
+/// Returns a doubt if a fault has met no request. Deliveries overlap even if no call is held for that.
+pub(super) fn of_faults(run: &Run) -> Option<Doubt> {
+    let mut unfired = run.faults.iter().filter(|log| log.state == FaultState::NotFired);
+    unfired
+        .any(|log| log.fault.place != Place::EveryCall)
+        .then_some(Doubt::NotFired)
 }
 
 /// Returns a doubt if an event was to come again after a success, but only its second delivery did the work.
-pub(crate) fn of_redelivery(baseline: &Baseline, name: ScenarioName, run: &Run) -> Option<Doubt> {
+pub(super) fn of_redelivery(baseline: &Baseline, run: &Run) -> Option<Doubt> {
     let again = run.tries.iter().find(|one| one.reason == TryReason::AfterSuccess)?;
     let first_work = run.requests.iter().find(|request| request.is_work())?;
     let works_at_once = !baseline.is_async && !baseline.calls.is_empty() && !baseline.is_swept(0);
-    (name.call.is_none() && works_at_once && first_work.id > again.after).then_some(Doubt::NotFired)
+    let has_call_fault = run.faults.iter().any(|log| matches!(log.fault.place, Place::Call(_)));
+    (!has_call_fault && works_at_once && first_work.id > again.after).then_some(Doubt::NotFired)
 }
 
 /// Describes a failure in a run that no rule caused.
-pub(crate) fn disturbance(name: ScenarioName, run: &Run) -> Option<String> {
-    let first_fault = run.touched.first().copied().unwrap_or(u64::MAX);
-    let is_disturbed = |request: &&Arc<Request>| {
-        let transport = request.summary.transport;
-        let has_rule =
-            run.touched.contains(&request.id) || request.rules.iter().any(|rule| !run.own_rules.contains(rule));
-        // After a fault, a workflow may abandon its other calls.
-        let is_abandoned = request.fate == Some(Fate::Lost) && transport != Transport::Sql && request.wrote();
-        let is_error = transport == Transport::Http && request.status.is_some_and(|status| status >= 500);
-        let is_early =
-            run.touched.is_empty() || (request.id < first_fault && run.killed_after.is_none() && run.failed.is_empty());
-        !has_rule && (request.outcome == Some(Outcome::Unknown) || is_error || (is_abandoned && is_early))
-    };
-    if let Some(request) = run.requests.iter().find(is_disturbed) {
-        return Some(format!(
-            "{} failed although no rule made it fail.",
-            request.summary.endpoint
-        ));
+pub(crate) fn disturbance(run: &Run) -> Option<String> {
+    if let Some(request) = run.requests.iter().find(|request| has_failed_by_itself(run, request)) {
+        let endpoint = &request.summary.endpoint;
+        return Some(format!("{endpoint} failed although no rule made it fail."));
     }
     let mut ends = run.tries.iter().filter_map(|one| one.end.as_ref());
-    if let Some(end) = ends
-        .find(|end| end.is_unreachable())
-        .filter(|_| run.killed_after.is_none())
-    {
+    // After a kill, it is no surprise that nothing listens.
+    if let Some(end) = ends.find(|end| end.is_unreachable() && run.killed_after.is_none()) {
         return Some(format!("The workflow did not start: {}.", end.summary()));
     }
-    let has_cause =
-        !run.failed.is_empty() || name.scenario.redelivery == Redelivery::Concurrent || name.scenario.waits();
-    let is_uncaused = !has_cause && (name.scenario.fault == Injection::None || !run.fired);
-    let error = run
-        .first_end()
-        .filter(|end| end.kind != EndKind::Success && is_uncaused);
+    // A workflow may turn away a concurrent delivery, and may time out on a held call.
+    let has_fired = (run.faults.iter()).any(|log| log.state != FaultState::NotFired || !log.failed.is_empty());
+    let has_cause = has_fired || run.history.is_concurrent() || run.history.waits();
+    let error = run.first_end().filter(|end| end.kind != EndKind::Success && !has_cause);
     error.map(|end| format!("The workflow failed before any fault: {}.", end.summary()))
+}
+
+fn has_failed_by_itself(run: &Run, request: &Request) -> bool {
+    let (transport, touched) = (request.summary.transport, run.touched());
+    let has_rule = touched.contains(&request.id) || request.rules.iter().any(|rule| !run.own_rules.contains(rule));
+    let is_error = transport == Transport::Http && request.status.is_some_and(|status| status >= 500);
+    let is_abandoned = request.fate == Some(Fate::Lost) && transport != Transport::Sql && request.wrote();
+    // After a fault, a workflow may abandon its other calls.
+    let is_early = (touched.first())
+        .is_none_or(|first| request.id < *first && run.killed_after.is_none() && run.failed().is_empty());
+    !has_rule && (request.outcome == Some(Outcome::Unknown) || is_error || (is_abandoned && is_early))
 }
 
 /// Returns the doubt that a call to an unknown service raises if only a failure causes it. It may do the failed call's work, or be the alert

@@ -22,7 +22,7 @@ impl Judgement {
         let is_resent_to_customer = |one: &Effect, found: &[Effect]| {
             let own_try = run.try_number(one.request.id);
             let in_try = found.iter().filter(|other| run.try_number(other.request.id) == own_try);
-            run.second_faults.contains(&one.request.id)
+            run.touched_in_recovery().contains(&one.request.id)
                 && one.class == "email"
                 && baseline.also_writes_to(one)
                 && in_try.count() > 1
@@ -38,11 +38,11 @@ impl Judgement {
             // Each of several duplicate payments may get a refund of its own.
             let allowed = match one.change.category {
                 Category::Money => self.duplicates.iter().map(|duplicate| duplicate.count - 1).sum(),
-                Category::Record if run.second_faults.contains(&one.request.id) => 1,
+                Category::Record if run.touched_in_recovery().contains(&one.request.id) => 1,
                 _ if is_resent_to_customer(one, &found) => 1,
                 // Without a fault, only a repeated delivery gives a reason for an alert.
-                _ if run.touched.is_empty() && run.failed.is_empty() => run.tries.len().saturating_sub(1),
-                _ => run.tries.len().max(run.failures().count()),
+                _ if run.touched().is_empty() => run.tries.len().saturating_sub(1),
+                _ => run.tries.len().max(run.failures().len()),
             };
             (found.len() > allowed.max(1)).then_some(found)
         };

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::baseline::Baseline;
 use super::compare::Comparison;
 use crate::drill::assumption::{Assumed, is_assumed};
-use crate::drill::observed::{Request, Run, TryReason};
-use crate::drill::scenario::{Injection, ScenarioName};
+use crate::drill::observed::{Note, Request, Run, TryReason};
+use crate::drill::scenario::Injection;
 use crate::ledger::Outcome;
 use crate::ledger::summary::Category;
 
@@ -45,22 +45,22 @@ pub(crate) enum Sequel {
     Unknown,
 }
 
-pub(crate) fn sequel(baseline: &Baseline, name: ScenarioName, run: &Run, comparison: &Comparison) -> Sequel {
-    let Some(call) = name.faulted_call().filter(|_| !run.failed.is_empty()) else {
+pub(crate) fn sequel(baseline: &Baseline, run: &Run, comparison: &Comparison) -> Sequel {
+    let Some((call, fault)) = run.failed_call() else {
         return Sequel::Seen;
     };
     let Some(backlog) = backlog(baseline, run, call) else {
         return Sequel::Seen;
     };
-    let has_failed_again = has_failed_again(name, run);
+    let has_failed_again = has_failed_again(run);
     // It was retried, and a further retry could repeat only what is harmless to repeat.
-    let is_harmless = (has_failed_again || run.failed.len() > 1)
+    let is_harmless = (has_failed_again || run.failed().len() > 1)
         && (0..=call).all(|earlier| baseline.is_repeatable(earlier))
         && (backlog == Backlog::Queue || comparison.found.iter().all(|found| !found.is_empty()));
     let endpoint = &baseline.calls[call].request.summary.endpoint;
     let is_seen = (has_returned_to(baseline, run, call, comparison) && !has_failed_again)
         || is_harmless
-        || run.sweeper_alerted
+        || run.has(Note::SweeperAlerted)
         || is_assumed(&baseline.assumptions, Assumed::NotRetried, endpoint);
     let has_alerted = comparison
         .extras
@@ -68,26 +68,26 @@ pub(crate) fn sequel(baseline: &Baseline, name: ScenarioName, run: &Run, compari
         .any(|extra| extra.change.category == Category::Message);
     match backlog {
         _ if is_seen => Sequel::Seen,
-        _ if has_alerted || name.scenario.is_refusal() => Sequel::PassedOver,
+        _ if has_alerted || fault.kind.is_refusal() => Sequel::PassedOver,
         Backlog::Queue if has_gone_on(baseline, run, call, comparison) && !has_failed_again => Sequel::PassedOver,
-        Backlog::Sweeper if run.is_sweeper_prompt => Sequel::PassedOver,
+        Backlog::Sweeper if run.has(Note::PromptSweeper) => Sequel::PassedOver,
         _ => Sequel::Unknown,
     }
 }
 
 /// Returns whether the last thing that a job did was a retry that failed, too.
-pub(crate) fn has_failed_again(name: ScenarioName, run: &Run) -> bool {
+pub(crate) fn has_failed_again(run: &Run) -> bool {
     let last = run.requests.iter().rfind(|request| request.is_work());
-    let Some((last, first_failure)) = last.zip(run.failed.first()) else {
+    let Some((last, first_failure)) = last.zip(run.failed().first().copied()) else {
         return false;
     };
     // While a commit is late, its key is in use, and the provider refuses a retry.
-    let is_turned_away = name.scenario.fault == Injection::CommitLate && last.outcome == Some(Outcome::Refused);
-    last.id != *first_failure && (run.failed.contains(&last.id) || is_turned_away)
+    let is_turned_away = run.has_fault(Injection::CommitLate) && last.outcome == Some(Outcome::Refused);
+    last.id != first_failure && (run.failed().contains(&last.id) || is_turned_away)
 }
 
 fn after_failure(run: &Run) -> impl Iterator<Item = &Arc<Request>> {
-    run.requests.iter().filter(|request| request.id > run.failed_after)
+    run.requests.iter().filter(|request| request.id > run.failed_after())
 }
 
 /// Returns whether a job retried the failed call, or made another call of the baseline.
@@ -101,7 +101,7 @@ fn has_gone_on(baseline: &Baseline, run: &Run, call: usize, comparison: &Compari
         is_retry || is_restart || (is_own && baseline.has(request, &run.id))
     };
     let mut effects = comparison.found.iter().flatten();
-    after_failure(run).any(resumes) || effects.any(|effect| effect.request.id > run.failed_after && effect.adds_up())
+    after_failure(run).any(resumes) || effects.any(|effect| effect.request.id > run.failed_after() && effect.adds_up())
 }
 
 /// Returns whether the failed call itself was retried or looked up. Other calls show nothing, because each row has a retry of its own.
@@ -126,5 +126,5 @@ fn has_returned_to(baseline: &Baseline, run: &Run, call: usize, comparison: &Com
     // A retry that wrote is among the effects, even if it has other words or goes to another provider.
     let mut effects = comparison.found[baseline.calls[call].main].iter();
     after_failure(run).any(|request| is_look_up(request) || is_retry(request))
-        || effects.any(|effect| effect.request.id > run.failed_after)
+        || effects.any(|effect| effect.request.id > run.failed_after())
 }

@@ -19,7 +19,7 @@ pub(super) fn created_again(baseline: &Baseline, run: &Run, extras: &[Effect]) -
             && !extra.is_removed
     };
     let is_found = |extra: &&Effect| {
-        let failed = run.requests.iter().filter(|request| run.failed.contains(&request.id));
+        let failed = run.requests.iter().filter(|request| run.failed().contains(&request.id));
         let mut earlier = failed.filter(|read| read.id < extra.request.id && read.provider == extra.request.provider);
         earlier.any(|read| finds_in_baseline(baseline, read, extra, &run.id))
     };
@@ -64,7 +64,7 @@ fn is_same_collection(read: &Request, write: &Request) -> bool {
 pub(super) fn changed_update(baseline: &Baseline, run: &Run, comparison: &Comparison) -> Option<usize> {
     let mut all = baseline.expected.iter().zip(&comparison.found);
     let (expected, _) = all.find(|(expected, found)| {
-        let last = found.last().filter(|last| last.request.id > run.failed_after);
+        let last = found.last().filter(|last| last.request.id > run.failed_after());
         expected.effect.change.action == Action::Changed
             && last.is_some_and(|last| !expected.pattern.score(&last.signature).fits())
     })?;

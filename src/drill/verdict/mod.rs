@@ -1,7 +1,7 @@
 //! The verdict on one run: a pure function of what was observed.
 //!
 //! `state` folds a run's requests into what exists at its end, and `compare` holds that against the `baseline`, by the likeness that
-//! `signature` and `content` define. `two_events`, `failed_read` and `extras` add what only those histories can show. `doubt`,
+//! `signature` and `content` define. `jobs` does so for each job. `failed_read` and `extras` add what only a failure can show. `doubt`,
 //! `failed_job`, `recalculation` and `unmodelled` find the reasons why a run proves nothing.
 
 mod argument_choice;
@@ -14,6 +14,7 @@ mod extras;
 mod failed_job;
 mod failed_read;
 mod first_event;
+mod jobs;
 mod neighbours;
 mod pattern_index;
 mod recalculation;
@@ -21,7 +22,6 @@ mod rewritten_columns;
 mod scenario_result;
 mod signature;
 pub(crate) mod state;
-mod two_events;
 pub(crate) mod unmodelled;
 
 use std::collections::BTreeSet;
@@ -34,17 +34,18 @@ use self::compare::{Comparison, compare, count};
 pub(crate) use self::doubt::{Doubt, disturbance};
 use self::failed_job::Sequel;
 pub(crate) use self::failed_job::{Backlog, backlog, has_failed_again};
+pub(crate) use self::jobs::judge;
 pub(crate) use self::neighbours::Neighbours;
 pub(crate) use self::pattern_index::pair;
 use self::recalculation::recalculated_call;
 pub(crate) use self::recalculation::{assumed_try_counters, recalculated_column};
-pub(crate) use self::scenario_result::{Blockage, ScenarioResult, Untried};
+pub(crate) use self::scenario_result::{Blockage, ScenarioResult};
 pub(crate) use self::signature::{RUN, Signature, masked, without_run};
 pub(crate) use self::state::{Effect, KEY_FIELD};
 pub(crate) use self::unmodelled::{OpenCalls, UnmodelledCall};
 use super::acceptance::Occurrence;
-use super::observed::{Request, Run, TryReason};
-use super::scenario::{Injection, Redelivery, ScenarioName};
+use super::observed::{Note, Request, Run, TryReason};
+use super::scenario::{Injection, Place};
 use crate::ledger::Outcome;
 use crate::ledger::summary::{Action, Category};
 
@@ -150,15 +151,6 @@ impl Judgement {
     }
 }
 
-/// Compares the end state of a run with the baseline's.
-pub(crate) fn judge(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judgement {
-    match &run.other_id {
-        Some(other_id) if name.scenario.has_two_events() => two_events::judge_both(baseline, name, run, other_id),
-        Some(_) => judge_event(baseline, name, &run.without_other_event()),
-        None => judge_event(baseline, name, run),
-    }
-}
-
 /// Returns the count that says more: the higher one of a repeat, or else the lower one.
 fn worse_count(one: usize, other: usize) -> usize {
     if one.max(other) > 1 {
@@ -168,77 +160,108 @@ fn worse_count(one: usize, other: usize) -> usize {
     }
 }
 
-fn judge_event(baseline: &Baseline, name: ScenarioName, run: &Run) -> Judgement {
+/// Judges a run with one job.
+fn judge_job(baseline: &Baseline, run: &Run) -> Judgement {
     let run = &*baseline.without_recurring(run);
-    let failed_call = name.faulted_call().filter(|_| !run.failed.is_empty());
+    let failed_call = run.failed_call().map(|(call, _)| call);
     let effects = state::effects(&run.requests, &run.id, &baseline.assumptions);
     let comparison = compare(baseline, run, effects, failed_call);
-    let mut judgement = Judgement {
-        counts: vec![1; baseline.calls.len()],
-        ..Judgement::default()
-    };
-    for (expected, found) in baseline.expected.iter().zip(&comparison.found) {
-        let (call, count) = (expected.call, count(expected, found));
-        judgement.counts[call] = worse_count(judgement.counts[call], count);
-        match count {
-            _ if !expected.effect.matters() => {}
-            // What changed nothing in the baseline cannot be lost.
-            0 if expected.effect.change.action == Action::Unchanged => {}
-            0 if name.scenario.is_refusal() && failed_call.is_some() => {}
-            0 if !judgement.missing.contains(&call) => judgement.missing.push(call),
-            0 | 1 => {}
-            _ => judgement.add_repeat(Some(call), found, count),
-        }
-    }
+    let mut judgement = Judgement::of_counts(baseline, run, &comparison);
     judgement.add_unclear(baseline, &comparison);
-    if name.has_fault(Injection::FailRead) {
-        judgement
-            .duplicates
-            .extend(failed_read::created_again(baseline, run, &comparison.extras));
+    if run.has_fault(Injection::FailRead) {
+        let created = failed_read::created_again(baseline, run, &comparison.extras);
+        judgement.duplicates.extend(created);
         let changed = failed_read::changed_update(baseline, run, &comparison);
         judgement.doubt = judgement.doubt.take().or(changed.map(Doubt::Recalculated));
     }
-    let sequel = failed_job::sequel(baseline, name, run, &comparison);
+    let sequel = failed_job::sequel(baseline, run, &comparison);
     judgement.assumes_no_retry = sequel == Sequel::PassedOver;
     judgement.extras = comparison.extras;
     judgement
         .extras
         .retain(|extra| extra.change.action != Action::Unchanged);
     judgement.add_repeated_extras(baseline, run);
-    if name.has_fault(Injection::Decline) {
+    if run.has_fault(Injection::Decline) {
         judgement.add_repeated_notices(baseline);
     }
-    let is_alerted = judgement
-        .extras
-        .iter()
-        .any(|extra| extra.change.category == Category::Message);
-    let is_done_before = run.has_try(TryReason::AfterSuccess) && judgement.missing.is_empty();
-    let is_new_failure = run.has_detached_failure && !baseline.run.has_detached_failure;
-    judgement.is_reported =
-        is_alerted || run.sweeper_alerted || is_new_failure || (run.final_error().is_some() && !is_done_before);
-    // Behind a queue, the drill does not see the error with which a job ends.
-    let last_work = run.requests.iter().rfind(|request| request.is_work());
-    let has_failed =
-        judgement.is_reported || (baseline.is_async && last_work.is_some_and(|last| last.summary.key_mismatch));
-    judgement.loss = match rejected_call(baseline, run) {
-        Some(call) if !judgement.missing.is_empty() || (has_failed && !is_done_before) => Some(Loss::KeyMismatch(call)),
-        _ => (!judgement.missing.is_empty() && !judgement.is_reported).then_some(Loss::Silent),
-    };
+    judgement.find_loss(baseline, run);
     let is_silent = judgement.loss == Some(Loss::Silent);
-    // Behind a queue or a sweeper, work that is missing now may still be done.
-    let may_follow = is_silent && name.is_extended() && (baseline.is_async || baseline.has_named_sweeper);
-    judgement.doubt = doubt::of_run(name, run)
-        .or((sequel == Sequel::Unknown || may_follow).then_some(Doubt::JobNotRetried))
-        .or(doubt::of_redelivery(baseline, name, run))
-        .or(judgement.doubt.take())
-        .or_else(|| doubt::unknown_extra(baseline, &judgement.extras, failed_call, is_silent))
-        .or_else(|| recalculated_call(baseline, run).map(Doubt::Recalculated));
-    judgement.weigh_unmodelled(baseline, run);
-    judgement.weigh_replaced(baseline, name, run);
+    let may_go_on = sequel == Sequel::Unknown || (is_silent && may_finish_later(baseline, run));
+    let unfinished = doubt::of_faults(run)
+        .or(may_go_on.then_some(Doubt::JobNotRetried))
+        .or(doubt::of_redelivery(baseline, run));
+    let unmodelled = judgement.set_aside_unmodelled(baseline, run);
+    // The first doubt that applies is the one to report.
+    let doubts = [
+        // The workflow is not the one that runs in production.
+        judgement.set_aside_replaced(baseline, run),
+        // Something else than the history has happened.
+        doubt::of_run(run),
+        // A step has not happened, or not yet. If a mock has misled the workflow, that is the likelier cause.
+        unfinished.map(|doubt| unmodelled.clone().unwrap_or(doubt)),
+        // Something was repeated, and only the user knows whether that does harm.
+        judgement.doubt.take(),
+        doubt::unknown_extra(baseline, &judgement.extras, failed_call, is_silent),
+        recalculated_call(baseline, run).map(Doubt::Recalculated),
+        // The real service might have led the workflow another way.
+        unmodelled,
+    ];
+    judgement.doubt = doubts.into_iter().flatten().next();
     judgement
 }
 
+/// Returns whether a queue or a sweeper may still do work that is missing. After one plain fault at a call, `failed_job` can tell.
+fn may_finish_later(baseline: &Baseline, run: &Run) -> bool {
+    let mut faults = run.history.faults();
+    let is_plain = faults.all(|one| matches!(one.place, Place::Call(_) | Place::EveryCall) && !one.kind.is_refusal());
+    (baseline.is_async || baseline.has_named_sweeper) && !(is_plain && run.faults.len() <= 1 && run.history.jobs() == 1)
+}
+
 impl Judgement {
+    /// Counts each call of the baseline, and notes those that are missing or repeated.
+    fn of_counts(baseline: &Baseline, run: &Run, comparison: &Comparison) -> Self {
+        let mut judgement = Self {
+            counts: vec![1; baseline.calls.len()],
+            ..Self::default()
+        };
+        let is_refused = (run.faults.iter()).any(|log| log.fault.kind.is_refusal() && !log.failed.is_empty());
+        for (expected, found) in baseline.expected.iter().zip(&comparison.found) {
+            let (call, count) = (expected.call, count(expected, found));
+            judgement.counts[call] = worse_count(judgement.counts[call], count);
+            match count {
+                _ if !expected.effect.matters() => {}
+                // What changed nothing in the baseline cannot be lost.
+                0 if expected.effect.change.action == Action::Unchanged => {}
+                // After a decline or a rejected recipient, it is right to give up.
+                0 if is_refused => {}
+                0 if !judgement.missing.contains(&call) => judgement.missing.push(call),
+                0 | 1 => {}
+                _ => judgement.add_repeat(Some(call), found, count),
+            }
+        }
+        judgement
+    }
+
+    /// Decides whether a person was told of a failure. Missing work is lost only if nobody was.
+    fn find_loss(&mut self, baseline: &Baseline, run: &Run) {
+        let is_alerted = (self.extras.iter()).any(|extra| extra.change.category == Category::Message);
+        // An error in response to a needless redelivery is no news about the job.
+        let is_done_before = run.has_try(TryReason::AfterSuccess) && self.missing.is_empty();
+        self.is_reported = is_alerted
+            || run.has(Note::SweeperAlerted)
+            || (run.has(Note::DetachedFailure) && !baseline.run.has(Note::DetachedFailure))
+            || (run.final_error().is_some() && !is_done_before);
+        // Behind a queue, the drill does not see the error with which a job ends.
+        let last_work = run.requests.iter().rfind(|request| request.is_work());
+        let has_failed =
+            self.is_reported || (baseline.is_async && last_work.is_some_and(|last| last.summary.key_mismatch));
+        self.loss = match rejected_call(baseline, run) {
+            // No retry can ever succeed, so it does not help that a person was told.
+            Some(call) if !self.missing.is_empty() || (has_failed && !is_done_before) => Some(Loss::KeyMismatch(call)),
+            _ => (!self.missing.is_empty() && !self.is_reported).then_some(Loss::Silent),
+        };
+    }
+
     /// Raises a doubt for an effect that may or may not be a retry.
     fn add_unclear(&mut self, baseline: &Baseline, comparison: &Comparison) {
         let Some((at, effect)) = comparison.unclear.first() else {
@@ -252,28 +275,15 @@ impl Judgement {
     }
 
     /// Turns into a doubt each duplicate that a second run made behind a guard which the drill has replaced.
-    fn weigh_replaced(&mut self, baseline: &Baseline, name: ScenarioName, run: &Run) {
-        let guard = |duplicate: &Duplicate| {
-            let [first, repeat] = [&duplicate.first, &duplicate.repeat].map(|effect| run.try_number(effect.request.id));
-            let is_second_run =
-                first != repeat || matches!(name.scenario.redelivery, Redelivery::Concurrent | Redelivery::WhileHeld);
-            let own = duplicate
-                .call
-                .map_or(&baseline.calls[..], |call| &baseline.calls[call..=call]);
-            let mut guards = own.iter().filter_map(|call| call.origin.replaced_guard.as_ref());
-            guards
-                .find(|guard| is_second_run || guard.is_in_loop)
-                .map(|guard| &guard.change)
-        };
-        if let Some(change) = self.duplicates.iter().find_map(guard) {
-            self.doubt = Some(Doubt::Replaced(format!("{change}.")));
-            let guarded = self.duplicates.extract_if(.., |one| guard(one).is_some());
-            self.possible_duplicates.extend(guarded);
-        }
+    fn set_aside_replaced(&mut self, baseline: &Baseline, run: &Run) -> Option<Doubt> {
+        let change = (self.duplicates.iter()).find_map(|one| replaced_guard(baseline, run, one))?;
+        let guarded = (self.duplicates).extract_if(.., |one| replaced_guard(baseline, run, one).is_some());
+        self.possible_duplicates.extend(guarded);
+        Some(Doubt::Replaced(format!("{change}.")))
     }
 
     /// Turns into a doubt each duplicate that a real service's response might have prevented, and a clean result that it might have spoiled.
-    pub(crate) fn weigh_unmodelled(&mut self, baseline: &Baseline, run: &Run) {
+    fn set_aside_unmodelled(&mut self, baseline: &Baseline, run: &Run) -> Option<Doubt> {
         let open = OpenCalls::of(run, &baseline.assumptions);
         let mut guards = Vec::new();
         let guarded = self.duplicates.extract_if(.., |duplicate| {
@@ -284,9 +294,7 @@ impl Judgement {
         });
         self.possible_duplicates.extend(guarded);
         let decisive = guards.into_iter().next().or_else(|| open.misleading());
-        if decisive.is_some() && matches!(self.doubt, None | Some(Doubt::JobNotRetried | Doubt::NotFired)) {
-            self.doubt = decisive.map(Doubt::Unmodelled);
-        }
+        decisive.map(Doubt::Unmodelled)
     }
 
     /// Adds effects that are one thing several times, as a duplicate or as a doubt.
@@ -296,6 +304,7 @@ impl Judgement {
             return;
         };
         if left.iter().filter(|effect| !effect.is_unpaid).count() <= 1 && left.iter().any(|effect| effect.is_unpaid) {
+            // Nobody has paid twice.
             return self.unpaid_repeats.extend(call);
         }
         let keys: BTreeSet<_> = left.iter().map(|effect| effect.key()).collect();
@@ -306,10 +315,12 @@ impl Judgement {
             duplicate.copies = left.iter().copied().cloned().collect();
         }
         match call {
+            // The protocol does not show whether the repeat wrote anything.
             Some(call) if first.change.action == Action::Unknown => {
                 self.doubt = Some(Doubt::UnknownWrite(call));
                 self.possible_duplicates.push(duplicate);
             }
+            // The real service may enforce the key.
             Some(call) if has_one_key && !first.is_modelled() && first.adds_up() => {
                 self.doubt = Some(Doubt::UnknownKey(call));
                 self.possible_duplicates.push(duplicate);
@@ -317,6 +328,7 @@ impl Judgement {
             None if (has_one_key || first.change.action == Action::Unknown) && !first.is_modelled() => {
                 self.doubt = Some(Doubt::UnknownService(first.request.summary.endpoint.clone()));
             }
+            // Each call is reported once, by its most important effect.
             Some(_)
                 if self
                     .duplicates
@@ -328,6 +340,15 @@ impl Judgement {
             }
         }
     }
+}
+
+/// Returns how a guard was replaced that might have stopped a duplicate in production.
+fn replaced_guard<'b>(baseline: &'b Baseline, run: &Run, duplicate: &Duplicate) -> Option<&'b String> {
+    let [first, repeat] = [&duplicate.first, &duplicate.repeat].map(|effect| run.try_number(effect.request.id));
+    let is_second_run = first != repeat || run.history.is_concurrent() || run.history.redelivers_while_held();
+    let calls = (duplicate.call).map_or(&baseline.calls[..], |call| &baseline.calls[call..=call]);
+    let mut guards = calls.iter().filter_map(|call| call.origin.replaced_guard.as_ref());
+    Some(&guards.find(|guard| is_second_run || guard.is_in_loop)?.change)
 }
 
 /// Returns the call whose last try was rejected for a key mismatch.

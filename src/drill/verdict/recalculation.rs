@@ -29,8 +29,8 @@ pub(crate) fn recalculated_column<'r>(baseline: &'r Baseline, run: &'r Run) -> O
 /// Names the fields and columns that got another value in a repeat, and raised no doubt only because of their names.
 pub(crate) fn assumed_try_counters(baseline: &Baseline, results: &[ScenarioResult]) -> Option<String> {
     let mut names = BTreeSet::new();
-    for result in results.iter().filter(|result| !result.name.scenario.has_two_events()) {
-        let own = result.run.without_other_event();
+    for result in results.iter().filter(|result| !result.run.history.tests(1)) {
+        let own = super::jobs::first_job(&result.run);
         let run = baseline.without_recurring(&own);
         let fields = rewritten_fields(baseline, &run).filter(|(_, name)| is_try_counter(name));
         names.extend(fields.map(|(_, name)| name.to_owned()));

@@ -142,6 +142,6 @@ fn may_build_on(baseline: &Baseline, run: &Run, earlier: &ColumnWrite<'_>, later
         (first + 1..=last).contains(&request.id) && (request.outcome == Some(Outcome::Read) || selects())
     });
     // Behind a queue, the drill does not see where a try begins.
-    let is_retry = baseline.is_async || run.failed.contains(&first) || run.try_number(first) != run.try_number(last);
+    let is_retry = baseline.is_async || run.failed().contains(&first) || run.try_number(first) != run.try_number(last);
     earlier.number() != later.number() && (has_read || is_retry)
 }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::baseline::Baseline;
 use super::doubt::Doubt;
 use super::{Duplicate, Judgement, Loss, Verdict, judge};
-use crate::drill::observed::{Run, TryReason};
-use crate::drill::scenario::{Injection, Redelivery, ScenarioName, Step};
+use crate::drill::observed::{FaultState, Run, TryReason};
+use crate::drill::scenario::ScenarioName;
 
 /// A run of a scenario, its verdict, and what other runs add to that.
 #[derive(Clone, Debug)]
@@ -34,7 +34,6 @@ pub(crate) struct ScenarioResult {
 pub(crate) struct CachedJudgement {
     /// The number of the baseline's run.
     baseline: String,
-    name: ScenarioName,
     run: Run,
     judgement: Judgement,
 }
@@ -45,19 +44,6 @@ pub(crate) struct Blockage {
     pub(crate) call: usize,
     /// The scenarios that may have caused it instead.
     pub(crate) other_suspects: Vec<ScenarioName>,
-}
-
-/// Why a scenario's fault did not happen as the scenario says.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Untried {
-    /// The client waited for the whole hold, and so never timed out.
-    ClientWaited,
-    /// The client gave up before the event came again.
-    ClientLeft,
-    /// The process that made the call outlived the kill.
-    SurvivedKill,
-    /// The late commit landed before the sweeper had looked.
-    LandedEarly,
 }
 
 impl ScenarioResult {
@@ -97,7 +83,7 @@ impl ScenarioResult {
 
     /// Judges the run as it stands now.
     pub(crate) fn judge_again(&mut self, baseline: &Baseline) {
-        if self.name.scenario.has(Step::DaysPass) {
+        if self.name.scenario.lets_days_pass() {
             return;
         }
         self.judge_run(baseline);
@@ -111,13 +97,12 @@ impl ScenarioResult {
     /// Sets the judgement to what the run shows by itself.
     fn judge_run(&mut self, baseline: &Baseline) {
         self.cache
-            .take_if(|cache| (&cache.baseline, cache.name, &cache.run) != (&baseline.run.id, self.name, &self.run));
+            .take_if(|cache| (&cache.baseline, &cache.run) != (&baseline.run.id, &self.run));
         let cache = self.cache.get_or_insert_with(|| {
             Arc::new(CachedJudgement {
                 baseline: baseline.run.id.clone(),
-                name: self.name,
                 run: self.run.clone(),
-                judgement: judge(baseline, self.name, &self.run),
+                judgement: judge(baseline, &self.run),
             })
         });
         self.judgement = cache.judgement.clone();
@@ -134,7 +119,7 @@ impl ScenarioResult {
 
     /// Returns whether its run took one stretch of time, and so can be the cause of what follows that.
     pub(crate) fn has_own_time(&self) -> bool {
-        !(self.name.scenario.has(Step::OtherEvents) || self.name.scenario.has(Step::DaysPass))
+        !(self.name.scenario.has_event_between() || self.name.scenario.lets_days_pass())
     }
 
     /// Iterates over what exists too often, including the repeats that are only a doubt.
@@ -149,18 +134,12 @@ impl ScenarioResult {
     }
 
     /// Returns why a run that found nothing does not count as a try of its scenario.
-    pub(crate) fn untried(&self) -> Option<Untried> {
-        let (run, scenario) = (&self.run, self.name.scenario);
-        if self.verdict() <= Verdict::Accepted {
-            None
-        } else if scenario.redelivery == Redelivery::WhileHeld {
-            (!run.has_try(TryReason::WhileHeld)).then_some(Untried::ClientLeft)
-        } else if run.client_waited {
-            Some(Untried::ClientWaited)
-        } else if scenario.fault == Injection::Kill && run.survived_kill {
-            Some(Untried::SurvivedKill)
-        } else {
-            run.landed_before_sweep.then_some(Untried::LandedEarly)
+    pub(crate) fn untried(&self) -> Option<FaultState> {
+        let mut states = self.run.faults.iter().map(|log| log.state);
+        match self.run.history.redelivers_while_held() {
+            _ if self.verdict() <= Verdict::Accepted => None,
+            true => (!self.run.has_try(TryReason::WhileHeld)).then_some(FaultState::ClientLeft),
+            false => states.find(|state| !matches!(state, FaultState::NotFired | FaultState::Fired)),
         }
     }
 }

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::drill::target::{RunNotes, Runtime, TargetKind, TargetSummary, TargetTraits};
+use crate::drill::observed::Note;
+use crate::drill::target::{Runtime, TargetKind, TargetSummary, TargetTraits};
 use crate::drill::wording::in_quotes;
 use crate::n8n::analysis::{keeps_history, uses_server, uses_unmocked_store};
 use crate::n8n::model::{
@@ -124,7 +125,7 @@ impl WorkflowAnalysis {
 
     /// Returns what the executions of one run add to its verdict. A sweeper's Stop and Error tells a person, because
     /// n8n then runs the error workflow. So does the failure of a sub-workflow for which no caller waits.
-    pub(crate) fn run_notes(&self, executions: &[Execution]) -> RunNotes {
+    pub(crate) fn run_notes(&self, executions: &[Execution]) -> Vec<Note> {
         let is_sweepers_alert = |execution: &Execution| {
             let failed = self.bundle.copies[execution.copy]
                 .graph
@@ -133,10 +134,12 @@ impl WorkflowAnalysis {
             failed.is("stopAndError")
                 && sweepers.any(|sweeper| sweeper.copy == execution.copy && execution.ran(&sweeper.node))
         };
-        RunNotes {
-            sweeper_alerted: executions.iter().any(is_sweepers_alert),
-            has_detached_failure: executions.iter().any(|one| one.is_detached && one.has_failed()),
-        }
+        let alert = executions.iter().any(is_sweepers_alert).then_some(Note::SweeperAlerted);
+        let has_detached_failure = executions.iter().any(|one| one.is_detached && one.has_failed());
+        alert
+            .into_iter()
+            .chain(has_detached_failure.then_some(Note::DetachedFailure))
+            .collect()
     }
 
     /// Returns the nodes of the drilled workflow that have made one item of several, and are not just a filter.

@@ -117,10 +117,8 @@ impl Series<'_> {
     ) -> Result<DrillOutcome, N8nError> {
         workflow.deploy_again().await?;
         let target = WorkflowTarget::new(Arc::clone(workflow), &workflow.event(), String::new());
-        let options = DrillOptions {
-            only,
-            ..(self.options)(Arc::new(target))
-        };
+        let mut options = (self.options)(Arc::new(target));
+        options.spec.only = only;
         let outcome = run_to_outcome(&options, &self.steps).await;
         drop(workflow.end().await);
         Ok(outcome)

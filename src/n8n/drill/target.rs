@@ -7,8 +7,8 @@ use futures_util::future::BoxFuture;
 
 use super::workflow::Workflow;
 use crate::drill::error::DrillError;
-use crate::drill::observed::{CallOrigin, EndKind, NodeAdvice, Repeat, Request, TriggerEnd, TryReason};
-use crate::drill::target::{NodeChange, RunNotes, RunSetup, Runtime, Started, Target, TargetSummary, TargetTraits};
+use crate::drill::observed::{CallOrigin, EndKind, NodeAdvice, Note, Repeat, Request, TriggerEnd, TryReason};
+use crate::drill::target::{NodeChange, RunSetup, Runtime, Started, Target, TargetSummary, TargetTraits};
 use crate::n8n::N8nError;
 use crate::n8n::model::Change;
 use crate::n8n::prepare::Variant;
@@ -67,7 +67,7 @@ impl Target for WorkflowTarget {
         for_drill(async move { self.workflow.begin(run_id, &variant).await })
     }
 
-    fn idle(&self) -> BoxFuture<'_, Result<Option<RunNotes>, DrillError>> {
+    fn idle(&self) -> BoxFuture<'_, Result<Option<Vec<Note>>, DrillError>> {
         for_drill(self.workflow.idle())
     }
 

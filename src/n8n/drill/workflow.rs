@@ -10,8 +10,8 @@ use time::OffsetDateTime;
 pub(crate) use self::deliveries::{Delivery, DeliveryEnd};
 use super::analysis::WorkflowAnalysis;
 use crate::client::SuiteClient;
+use crate::drill::observed::Note;
 use crate::drill::observed::{EndKind, NodeRole, TriggerEnd, TryReason};
-use crate::drill::target::RunNotes;
 use crate::n8n::N8nError;
 use crate::n8n::analysis::{Case, NoCase, WorkflowSet};
 use crate::n8n::model::{Change, GivenWorkflow, RUN_NUMBER, TriggerKind, WorkflowSource};
@@ -273,7 +273,7 @@ impl Workflow {
     }
 
     /// Returns what the run's executions did, or `None` while one is left, also of a sub-workflow or an error workflow.
-    pub(crate) async fn idle(&self) -> Result<Option<RunNotes>, N8nError> {
+    pub(crate) async fn idle(&self) -> Result<Option<Vec<Note>>, N8nError> {
         let watch = self.watch()?;
         if !watch.is_idle().await? {
             return Ok(None);

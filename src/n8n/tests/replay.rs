@@ -8,7 +8,6 @@ use serde_json::Value;
 
 use super::{CATALOG, digest, workflow_set};
 use crate::drill::observed::{CallOrigin, NodeAdvice, Repeat, Request, TryReason};
-use crate::drill::options::DrillOptions;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::report;
 use crate::drill::target::{Started, Target, TargetSummary, TargetTraits};
@@ -109,14 +108,9 @@ fn replay_drill(
     *analysis.history() = drill.history.unwrap();
     let traits = analysis.traits(&event, String::new(), runtime_of(USUAL_VERSION, &changes));
     let target = Arc::new(RecordedWorkflow { analysis, traits });
-    let only = only.iter().map(|name| name.parse().unwrap()).collect();
-    let outcome = replay(
-        &DrillOptions {
-            only,
-            ..options_for(target.clone())
-        },
-        runs,
-    );
+    let mut options = options_for(target.clone());
+    options.spec.only = only.iter().map(|name| name.parse().unwrap()).collect();
+    let outcome = replay(&options, runs);
     Ok((target, outcome))
 }
 

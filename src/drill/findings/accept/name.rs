@@ -30,7 +30,7 @@ fn part(cause: Cause, result: &ScenarioResult) -> &'static str {
     match cause {
         Cause::Retry => "retry",
         Cause::Unguarded if matches!(redelivery, Redelivery::Concurrent | Redelivery::WhileHeld) => "concurrent-run",
-        Cause::Unguarded if run.failed.is_empty() && run.killed_after.is_none() => "repeated-event",
+        Cause::Unguarded if run.failed().is_empty() && run.killed_after.is_none() => "repeated-event",
         Cause::Unguarded => "job-retry",
         Cause::NoKey => "no-key",
         Cause::NewKey => "new-key",

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{CAREFUL_QUIET, Execution, Interruption, POLL, SHORT_QUIET, execute, worker_failure};
 use crate::drill::error::DrillError;
-use crate::drill::observed::Run;
+use crate::drill::observed::{FaultState, Run};
 use crate::drill::runner::session::{Pace, Session};
 use crate::drill::scenario::ScenarioName;
 use crate::drill::target::ProcessTree;
@@ -19,11 +19,23 @@ const KILL_LIMIT: Duration = Duration::from_secs(3);
 const RESTART_LIMIT: Duration = Duration::from_secs(60);
 
 impl Execution<'_> {
-    /// Kills the worker, or else the command, while a request is held. Starts the worker again.
-    pub(super) async fn kill(&mut self, request: u64) -> Result<(), Interruption> {
-        let Session { options, recorder, .. } = self.session;
+    /// Kills the worker, or else the command, while it waits for a held request or before its retry. Starts the worker again.
+    pub(super) async fn kill(&mut self, fault: usize, held: Option<u64>) -> Result<(), Interruption> {
         self.kill_process().await?;
-        let is_caller_killed = options.kills_worker(self.name) || options.is_self_contained();
+        if let Some(request) = held {
+            match self.stays_held(request).await? {
+                true => self.run.faults[fault].state = FaultState::SurvivedKill,
+                false => self.faults.note_failure(fault, &mut self.run, request),
+            }
+            self.faults.release_all("answer").await?;
+        }
+        self.start_again().await
+    }
+
+    /// Waits for the connection of a killed process to close, and returns whether it is still open.
+    async fn stays_held(&mut self, request: u64) -> Result<bool, Interruption> {
+        let Session { options, recorder, .. } = self.session;
+        let is_caller_killed = options.has_shared_process() || options.is_self_contained();
         let limit = if is_caller_killed { KILL_LIMIT } else { CAREFUL_QUIET };
         let killed = Instant::now();
         while recorder.lock().is_held(request) && killed.elapsed() < limit {
@@ -31,23 +43,8 @@ impl Execution<'_> {
         }
         // On a busy machine the events may lag.
         let (_, holds) = options.client.json(Method::GET, "/_holds", None).await?;
-        self.run.survived_kill = holds["holds"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .any(|hold| hold["attempt"] == request);
-        if !self.run.survived_kill {
-            self.faults.note_failure(&mut self.run, request);
-        }
-        self.faults.release_all("answer").await?;
-        self.start_again().await
-    }
-
-    /// Does the same while the workflow waits to retry a call.
-    pub(super) async fn kill_in_pause(&mut self) -> Result<(), Interruption> {
-        self.run.second_faults.extend(self.run.failed.first());
-        self.kill_process().await?;
-        self.start_again().await
+        let mut holds = holds["holds"].as_array().into_iter().flatten();
+        Ok(holds.any(|hold| hold["attempt"] == request))
     }
 
     async fn kill_process(&mut self) -> Result<(), Interruption> {
@@ -69,13 +66,13 @@ impl Execution<'_> {
             worker,
             ..
         } = self.session;
-        self.faults.end_first().await?;
+        self.faults.disarm_if_over().await?;
         let commands = match &options.worker {
             Some(commands) => commands,
             None if options.traits().is_hosted() => return self.restart().await,
             None => return Ok(()),
         };
-        if self.run.survived_kill {
+        if self.run.has_fault_state(FaultState::SurvivedKill) {
             let text = "The worker still waited for its response after the command of --worker-kill.";
             return Err(worker_failure(text.to_owned()));
         }
@@ -104,7 +101,7 @@ impl Execution<'_> {
     /// Waits until the restarted worker does the job of a new event. Listening is not enough: a server may do so long before it works.
     pub(super) async fn wait_for_worker(&mut self) -> Result<(), Interruption> {
         let Session { options, recorder, .. } = self.session;
-        let (begun, limit) = (Instant::now(), RESTART_LIMIT.min(options.timeout));
+        let (begun, limit) = (Instant::now(), RESTART_LIMIT.min(options.spec.timeout));
         let pace = Pace {
             is_patient: false,
             may_advance_clock: false,

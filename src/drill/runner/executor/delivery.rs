@@ -1,4 +1,4 @@
-//! Starts the workflow: for its event, for another one, and again.
+//! Starts the workflow for a job, for the first time or again.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::client::ClientError;
 use crate::drill::observed::{Try, TryReason};
 use crate::drill::runner::clock;
 use crate::drill::runner::session::Session;
-use crate::drill::scenario::{Delivery, Injection, Redelivery, ScenarioName};
+use crate::drill::scenario::{Place, Trigger, When};
 use crate::drill::target::Started;
 use crate::drill::verdict::judge;
 
@@ -27,101 +27,85 @@ pub(super) async fn next_event(session: &Session<'_>, is_baseline: bool) -> Resu
 }
 
 impl Execution<'_> {
-    pub(super) async fn deliver(&mut self, delivery: Delivery) -> Result<(), Interruption> {
-        self.start(TryReason::First, false);
-        if matches!(delivery, Delivery::Twice | Delivery::WithOther) {
-            self.start(TryReason::First, delivery == Delivery::WithOther);
+    pub(super) async fn deliver(&mut self, job: usize, trigger: Trigger) -> Result<(), Interruption> {
+        let is_repeat = self.running.is_empty() && self.run.tries.iter().any(|one| one.job == job);
+        let reason = match trigger {
+            Trigger::ManualRetry => TryReason::ManualRetry,
+            Trigger::Event if is_repeat => TryReason::AfterSuccess,
+            Trigger::Event => TryReason::First,
+        };
+        self.start_and_settle(reason, job).await
+    }
+
+    /// Sends the event of a job again, if the condition holds.
+    pub(super) async fn redeliver(&mut self, job: usize, when: When) -> Result<(), Interruption> {
+        let latest = self.run.tries.iter().rfind(|one| one.job == job);
+        let has_met_fault = self.run.failed().last() > latest.map(|latest| &latest.after);
+        let pause_after_success = match when {
+            When::WhileHeld => {
+                self.faults.redelivered_jobs.push(job);
+                return Ok(());
+            }
+            When::AfterFault { .. } if !has_met_fault => return Ok(()),
+            When::AfterFault { even_after_success } => even_after_success.then_some(Duration::ZERO),
+            When::Always(pause) => Some(pause),
+            When::AfterError => None,
+        };
+        // An execution can also fail after its sender got a response. The sender does not learn of that.
+        let error = self.run.final_error_of(job);
+        if error.is_some_and(|end| end.status.is_none_or(|status| status >= 400)) {
+            if self.session.options.redelivers() {
+                self.start_and_settle(TryReason::AfterError, job).await?;
+            }
+        } else if let Some(pause) = pause_after_success.filter(|_| self.is_worth_repeating()) {
+            self.session.options.stop.run_until_cancelled(sleep(pause)).await;
+            self.start_and_settle(TryReason::AfterSuccess, job).await?;
         }
+        Ok(())
+    }
+
+    /// Returns whether an event that comes again after a success can show something new.
+    fn is_worth_repeating(&self) -> bool {
+        let places: Vec<_> = self.run.history.faults().map(|fault| fault.place).collect();
+        // After a failed read, a success that has done nothing would only be made up for.
+        let has_done_nothing = places.iter().any(|place| matches!(place, Place::Read(_))) && self.run.writes() == 0;
+        // A duplicate that the fault has caused must not be blamed on the redelivery.
+        let may_be_decided = places.iter().any(|place| *place != Place::Recovery) && !self.session.options.may_accept;
+        !has_done_nothing && (!may_be_decided || judge(self.baseline, &self.run).duplicates.is_empty())
+    }
+
+    async fn start_and_settle(&mut self, reason: TryReason, job: usize) -> Result<(), Interruption> {
+        let last_kill = self.run.killed_after;
+        self.start_later(reason, job).await?;
         self.settle(false).await?;
-        if self.run.killed_after.is_some() && self.session.options.worker.is_some() && !self.baseline.is_async {
+        if self.run.killed_after != last_kill && self.session.options.worker.is_some() && !self.baseline.is_async {
             self.wait_for_worker().await?;
         }
         Ok(())
     }
 
-    pub(super) async fn deliver_other(&mut self) -> Result<(), Interruption> {
-        self.start(TryReason::First, true);
-        self.settle(false).await
-    }
-
-    /// Sends the event again if its sender has seen an error, or if the step says so.
-    pub(super) async fn redeliver(&mut self, step: Redelivery) -> Result<(), Interruption> {
-        let options = self.session.options;
-        let reason = match step {
-            Redelivery::ManualRetry => Some(TryReason::ManualRetry),
-            Redelivery::Always(_) if options.only_warns(self.name) => Some(TryReason::AfterSuccess),
-            _ if options.only_warns(self.name) => None,
-            _ => self.redelivery_reason(step),
-        };
-        let has_other_failed = self.name.scenario.has_two_events() && self.has_failed(true) && options.redelivers();
-        if let (Redelivery::Always(pause), Some(TryReason::AfterSuccess)) = (step, reason)
-            && options.traits().may_read_clock
-            && !options.only_warns(self.name)
-            && self.name.second.is_none()
-        {
-            options.stop.run_until_cancelled(sleep(pause)).await;
-        }
-        if let Some(reason) = reason {
-            self.start_later(reason).await?;
-            self.settle(false).await?;
-        }
-        if has_other_failed {
-            self.start(TryReason::AfterError, true);
-            self.settle(false).await?;
-        }
-        Ok(())
-    }
-
-    /// Returns why the event comes again at this step, if it does.
-    fn redelivery_reason(&self, step: Redelivery) -> Option<TryReason> {
-        let (options, scenario) = (self.session.options, self.name.scenario);
-        let follows_success = match step {
-            Redelivery::AfterFault if self.run.failed.last() <= self.run.tries.last().map(|latest| &latest.after) => {
-                return None;
-            }
-            Redelivery::AfterFault => matches!(scenario.redelivery, Redelivery::Always(_)),
-            _ => matches!(step, Redelivery::Always(_)),
-        };
-        if self.has_failed(false) {
-            return options.redelivers().then_some(TryReason::AfterError);
-        }
-        // After a failed read, a success that has done nothing would only be made up for.
-        let has_done_nothing = scenario.fault == Injection::FailRead && self.run.writes() == 0;
-        let is_skipped = scenario.is_extended && options.skips(ScenarioName::redelivered());
-        let has_duplicate = || !judge(self.baseline, self.name, &self.run).duplicates.is_empty();
-        let is_decided = || scenario.fault != Injection::None && !options.may_accept && has_duplicate();
-        let comes_again = follows_success && !options.once && options.traits().can_come_twice;
-        (comes_again && !is_skipped && !has_done_nothing && !is_decided()).then_some(TryReason::AfterSuccess)
-    }
-
-    /// Returns whether the sender of an event has seen an error. An execution can also fail after its sender got a response.
-    fn has_failed(&self, is_other: bool) -> bool {
-        let error = self.run.final_error_of(is_other);
-        error.is_some_and(|end| end.status.is_none_or(|status| status >= 400))
-    }
-
     /// Starts the workflow or its sweeper, after the time that passes before such a start.
-    pub(super) async fn start_later(&mut self, reason: TryReason) -> Result<(), Interruption> {
+    pub(super) async fn start_later(&mut self, reason: TryReason, job: usize) -> Result<(), Interruption> {
         let options = self.session.options;
         let delay = options.delay_before(reason).filter(|_| self.pace.may_advance_clock);
         if let Some(delay) = delay {
             // No request is under way for that long.
-            if delay >= options.timeout {
+            if delay >= options.spec.timeout {
                 self.land_late_commit().await?;
             }
             clock::advance(&options.client, &self.run, delay).await?;
         }
-        self.start(reason, false);
+        self.start(reason, job);
         if let Some(started) = self.run.tries.last_mut() {
             started.delay = delay;
         }
         Ok(())
     }
 
-    pub(super) fn start(&mut self, reason: TryReason, is_other: bool) {
+    pub(super) fn start(&mut self, reason: TryReason, job: usize) {
         let options = self.session.options;
         let sweeper = options.sweep.as_ref().filter(|_| reason == TryReason::Sweep);
-        let id = self.run.other_id.as_ref().filter(|_| is_other).unwrap_or(&self.run.id);
+        let id = self.run.job_id(job);
         let Started { end, processes } = sweeper.unwrap_or(&options.target).start(id, reason);
         let (index, after) = (self.run.tries.len(), self.session.recorder.lock().last_id());
         let is_second_sweep = reason == TryReason::Sweep && self.run.has_try(reason) && options.traits().is_hosted();
@@ -131,16 +115,16 @@ impl Execution<'_> {
         self.run.tries.push(Try {
             reason,
             after,
-            is_other,
+            job,
             ..Try::default()
         });
         self.running.push(end.map(move |end| (index, end)).boxed());
         self.trees.extend(processes);
-        let holds = if self.name.scenario.waits() {
+        let holds = if self.run.history.waits() {
             self.pace.hold_limit * 2
         } else {
             Duration::ZERO
         };
-        self.deadline = Instant::now() + options.timeout + holds;
+        self.deadline = Instant::now() + options.spec.timeout + holds;
     }
 }

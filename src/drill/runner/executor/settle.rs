@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 use super::{CAREFUL_QUIET, Execution, Interruption, POLL, SHORT_QUIET, worker_failure};
 use crate::client::ClientError;
 use crate::drill::error::DrillError;
-use crate::drill::observed::{RunFailure, TriggerEnd, TryReason};
+use crate::drill::observed::{Note, RunFailure, TriggerEnd, TryReason};
 use crate::drill::runner::faulting::Demand;
 use crate::drill::runner::session::{Pace, Session};
 use crate::drill::target::ProcessTree;
@@ -27,9 +27,8 @@ impl Execution<'_> {
         let mut changed = recorder.subscribe();
         loop {
             match self.faults.step(&mut self.run, self.running.len()).await? {
-                Some(Demand::Kill(request)) => self.kill(request).await?,
-                Some(Demand::KillInPause) => self.kill_in_pause().await?,
-                Some(Demand::Redeliver) => self.start(TryReason::WhileHeld, false),
+                Some(Demand::Kill { fault, held }) => self.kill(fault, held).await?,
+                Some(Demand::Redeliver { job }) => self.start(TryReason::WhileHeld, job),
                 None => {}
             }
             worker.check().map_err(worker_failure)?;
@@ -40,7 +39,7 @@ impl Execution<'_> {
                 }
             }
             if Instant::now() >= self.deadline {
-                return Err(Interruption::Failure(RunFailure::Timeout(options.timeout)));
+                return Err(Interruption::Failure(RunFailure::Timeout(options.spec.timeout)));
             }
             // Once the tries have ended, each look costs a scan of the processes.
             let follows_events = !self.running.is_empty() || self.trees.is_empty();
@@ -91,14 +90,16 @@ impl Execution<'_> {
         });
         if self.boundary.is_none() && !has_processes {
             self.boundary = Some(record.last_id());
-            self.run.outlived_trigger = is_open && !is_hosted;
+            self.run
+                .notes
+                .extend((is_open && !is_hosted).then_some(Note::OutlivedTrigger));
         }
         let (own_event, any_event) = (record.last_event(self.index), record.last_activity());
         record.fill(&mut self.run);
         drop(record);
         // Processes that ended in the baseline may sleep before a retry here.
         let is_known = !self.baseline.calls.is_empty();
-        if is_open || (has_processes && is_known && !self.baseline.run.left_processes) {
+        if is_open || (has_processes && is_known && !self.baseline.run.has(Note::LeftProcesses)) {
             return Ok(false);
         }
         let wait = match self.known_wait {
@@ -110,7 +111,7 @@ impl Execution<'_> {
         self.known_wait = Some((own_event, is_last, wait));
         // Behind a queue, a job may wait for a worker that another run keeps busy.
         let may_be_queued = self.baseline.is_async && wait == self.pace.quiet && Instant::now() + wait < self.deadline;
-        let since = if may_be_queued && self.run.was_parallel {
+        let since = if may_be_queued && self.run.was_parallel() {
             any_event
         } else {
             own_event
@@ -136,10 +137,10 @@ impl Execution<'_> {
         if !(baseline.is_async || has_processes || (is_patient && is_last)) {
             return short;
         }
-        let judgement = judge(baseline, self.name, &self.run);
+        let judgement = judge(baseline, &self.run);
         let is_expected = matches!(judgement.doubt, Some(Doubt::JobNotRetried | Doubt::NotFired))
             || !judgement.missing.is_empty()
-            || self.faults.is_in_outage(&self.run);
+            || self.faults.is_in_outage();
         let is_decided = !judgement.duplicates.is_empty() && !self.session.options.may_accept;
         let is_done = is_decided && !is_expected && baseline.is_marked;
         let may_call_late = is_expected || (is_patient && is_last) || (baseline.is_async && !baseline.is_marked);

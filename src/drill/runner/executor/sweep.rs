@@ -11,14 +11,11 @@ impl Execution<'_> {
     /// Lets everything run that takes up unfinished work by itself.
     pub(super) async fn sweep_and_tick(&mut self) -> Result<(), Interruption> {
         let options = self.session.options;
-        if options.only_warns(self.name) {
-            return Ok(());
-        }
         self.sweep().await?;
         self.land_late_commit().await?;
-        if options.traits().ticks && !options.once {
+        if options.traits().ticks && !options.spec.once {
             self.settle(false).await?;
-            self.start_later(TryReason::NextTick).await?;
+            self.start_later(TryReason::NextTick, 0).await?;
             self.settle(false).await?;
         }
         Ok(())
@@ -38,9 +35,9 @@ impl Execution<'_> {
             if is_last {
                 self.wait_for_retry_delay().await;
             }
-            let follows_failure = !self.run.failed.is_empty();
+            let follows_failure = !self.run.failed().is_empty();
             let before = self.session.recorder.lock().last_id();
-            self.start_later(TryReason::Sweep).await?;
+            self.start_later(TryReason::Sweep, 0).await?;
             self.settle(false).await?;
             let end = self.run.tries.iter().rfind(|one| one.reason == TryReason::Sweep);
             if let Some(end) = end
@@ -50,7 +47,7 @@ impl Execution<'_> {
                 let text = format!("the sweeper did not start: {}", end.text);
                 return Err(Interruption::Error(DrillError::Workflow(text)));
             }
-            self.faults.end_outages(&self.run);
+            self.faults.end_outages();
             if follows_failure && self.run.requests.last().is_some_and(|last| last.id > before) {
                 self.land_late_commit().await?;
             }
@@ -63,7 +60,7 @@ impl Execution<'_> {
     async fn wait_for_retry_delay(&mut self) {
         let is_last_chance = self.session.resets() || self.session.options.delay_before(TryReason::Sweep).is_some();
         let is_needed = self.pace.is_patient || !self.baseline.is_marked || is_last_chance;
-        if is_needed && judge(self.baseline, self.name, &self.run).doubt == Some(Doubt::JobNotRetried) {
+        if is_needed && judge(self.baseline, &self.run).doubt == Some(Doubt::JobNotRetried) {
             let due = self.session.recorder.lock().last_event(self.index) + self.pace.quiet;
             self.session.options.stop.run_until_cancelled(sleep_until(due)).await;
         }

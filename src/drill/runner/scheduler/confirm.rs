@@ -3,7 +3,7 @@
 use super::{DrillStep, Scheduler};
 use crate::drill::error::DrillError;
 use crate::drill::findings::findings_of_runs;
-use crate::drill::observed::RunFailure;
+use crate::drill::observed::{Company, Note, RunFailure};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::runner::executor::execute;
 use crate::drill::runner::session::Pace;
@@ -29,17 +29,20 @@ impl Scheduler<'_> {
                 self.send_next_event(outcome).await?;
                 self.session.recorder.lock().fill(&mut again.run);
             }
-            again.run.is_sweeper_prompt = before.run.is_sweeper_prompt;
+            again.run.notes.extend(before.run.notes.get(&Note::PromptSweeper));
             again.judge_again(&outcome.baseline);
             again.is_confirmed = true;
             let (was, is) = (before.verdict(), again.verdict());
             let was_overloaded = before.run.has_unplanned_timeout() && !again.run.has_unplanned_timeout();
-            let is_void = was_overloaded || before.run.is_ambiguous || before.run.failure.is_some() || is_expected_late;
+            let is_void = was_overloaded
+                || before.run.company == Company::Ambiguous
+                || before.run.failure.is_some()
+                || is_expected_late;
             let differs = was != is && !is_void && !before.name.is_extended() && outcome.blocked_call().is_none();
             let is_misplaced = was == Verdict::Duplicate && !outcome.baseline.is_marked && !self.pace.is_patient;
-            if differs && (before.run.was_parallel || is_misplaced) {
+            if differs && (before.run.was_parallel() || is_misplaced) {
                 // Runs share state, or a late call counted for the wrong one. Either can also hide a duplicate.
-                outcome.shares_state |= before.run.was_parallel;
+                outcome.shares_state |= before.run.was_parallel();
                 self.pace.is_patient |= is_misplaced;
                 outcome.begin_again();
                 outcome.superseded.push(again);
@@ -70,10 +73,12 @@ impl Scheduler<'_> {
             );
             // A job that has failed for a timeout may not have come as far as its duplicate.
             let was_cut_short =
-                result.verdict() == Verdict::Review && result.run.was_parallel && result.run.has_unplanned_timeout();
+                result.verdict() == Verdict::Review && result.run.was_parallel() && result.run.has_unplanned_timeout();
             let is_passing = is_passing || was_cut_short;
-            let may_differ_alone = !result.name.is_extended() || result.run.was_parallel;
-            is_passing && may_differ_alone && (result.verdict() != Verdict::Duplicate || result.run.is_ambiguous)
+            let may_differ_alone = !result.name.is_extended() || result.run.was_parallel();
+            is_passing
+                && may_differ_alone
+                && (result.verdict() != Verdict::Duplicate || result.run.company == Company::Ambiguous)
         };
         let is_certain = |result: &ScenarioResult| {
             let marked = result.run.marked();
@@ -90,7 +95,7 @@ impl Scheduler<'_> {
             result.is_confirmed
                 || result.is_unfired_extended()
                 || result.name == ScenarioName::BASELINE
-                || (is_seen && is_attributed && !result.run.was_parallel)
+                || (is_seen && is_attributed && !result.run.was_parallel())
         };
         let example = || {
             let mut all = findings_of_runs(outcome).into_iter();

@@ -6,8 +6,8 @@ use crate::drill::outcome::DrillOutcome;
 use crate::drill::plan::{second_faults, why_left_out};
 use crate::drill::runner::clock;
 use crate::drill::runner::executor::{execute, play};
-use crate::drill::runner::history::History;
-use crate::drill::scenario::{LATER_WORK, ScenarioName, Step};
+use crate::drill::runner::playback::Playback;
+use crate::drill::scenario::{LATER_WORK, ScenarioName};
 use crate::drill::verdict::ScenarioResult;
 
 impl Scheduler<'_> {
@@ -22,16 +22,25 @@ impl Scheduler<'_> {
         Ok(self.session.recorder.catch_up().await?)
     }
 
-    /// Delivers the event that comes again after all others. If the clock moves or the server is reset in between, it would not be the
-    /// history that it says, so that scenario then brings another event of its own.
+    /// Delivers the event that comes again after all scenarios, which then serve as the events in between. That must not move the
+    /// clock or reset the server. If it would, the scenario is played as a whole later, with one event in between.
     pub(super) async fn deliver_first_event(&mut self, outcome: &DrillOutcome) -> Result<(), DrillError> {
         let options = self.session.options;
         self.first_event = None;
-        let name = outcome.pending.iter().find(|name| name.scenario.has(Step::OtherEvents));
-        if let Some(name) = name.filter(|_| !options.traits().is_hosted() && options.redeliver_after.is_none()) {
+        let name = outcome.pending.iter().find(|name| name.scenario.has_event_between());
+        if let Some(name) = name.filter(|_| !options.traits().is_hosted() && options.spec.redeliver_after.is_none()) {
             match execute(self.session, &outcome.baseline, ScenarioName::BASELINE, self.pace).await {
                 Err(DrillError::Stopped) => {}
-                run => self.first_event = Some(History::after_other_events(*name, run?)),
+                run => {
+                    let earlier = Some((run?, 2));
+                    self.first_event = Some((
+                        *name,
+                        Playback {
+                            earlier,
+                            ..options.history(*name).into()
+                        },
+                    ));
+                }
             }
         }
         Ok(())
@@ -39,11 +48,10 @@ impl Scheduler<'_> {
 
     pub(super) async fn redeliver_first_event(&mut self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
         let is_due = self.is_extended && !self.is_aborted;
-        let Some(history) = self.first_event.take_if(|_| is_due) else {
+        let Some((name, playback)) = self.first_event.take_if(|_| is_due) else {
             return Ok(());
         };
-        let name = history.name;
-        match play(self.session, &outcome.baseline, history, self.pace).await {
+        match play(self.session, &outcome.baseline, playback, self.pace).await {
             Err(DrillError::Stopped) => self.is_aborted = true,
             run => self.record(outcome, ScenarioResult::new(&outcome.baseline, name, run?)),
         }
@@ -51,9 +59,9 @@ impl Scheduler<'_> {
     }
 
     /// Adds to the pending scenarios the second faults that the results so far call for, and returns them.
-    pub(super) fn plan_second_faults(&mut self, outcome: &mut DrillOutcome) -> Vec<History> {
+    pub(super) fn plan_second_faults(&mut self, outcome: &mut DrillOutcome) -> Vec<(ScenarioName, Playback)> {
         let (options, mut planned) = (self.session.options, Vec::new());
-        if !self.is_extended || self.is_aborted || !options.only.is_empty() {
+        if !self.is_extended || self.is_aborted || !options.spec.only.is_empty() {
             return planned;
         }
         for (name, recovery) in second_faults(options, &outcome.baseline, &outcome.results) {
@@ -65,10 +73,14 @@ impl Scheduler<'_> {
                 outcome.omit(name.last().name, why);
             } else {
                 outcome.pending.push(name);
-                planned.push(History {
-                    recovery: Some(recovery),
-                    ..History::new(name)
-                });
+                let recovery = Some(recovery);
+                planned.push((
+                    name,
+                    Playback {
+                        recovery,
+                        ..options.history(name).into()
+                    },
+                ));
             }
         }
         planned
@@ -80,7 +92,7 @@ impl Scheduler<'_> {
         let name = ScenarioName::days_pass();
         // A workflow may turn to a provider that does later work only after a failure.
         let is_called_for = outcome.results.iter().any(|result| result.run.may_cause_later_work());
-        if is_called_for && options.only.is_empty() && !outcome.baseline.run.may_cause_later_work() {
+        if is_called_for && options.spec.only.is_empty() && !outcome.baseline.run.may_cause_later_work() {
             match why_left_out(options, &outcome.baseline, name) {
                 Some(why) => outcome.omit(name.scenario.name, why),
                 None => outcome.pending.push(name),

@@ -1,7 +1,6 @@
 //! Runs the pending scenarios, side by side where they can be told apart.
 
 use std::collections::VecDeque;
-use std::pin::pin;
 use std::sync::Arc;
 
 use futures_util::StreamExt as _;
@@ -13,9 +12,9 @@ use super::{DrillStep, Scheduler};
 use crate::drill::error::DrillError;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::runner::executor::play;
-use crate::drill::runner::history::History;
+use crate::drill::runner::playback::Playback;
 use crate::drill::runner::session::{Pace, Session};
-use crate::drill::scenario::{ScenarioName, Step};
+use crate::drill::scenario::ScenarioName;
 use crate::drill::verdict::{Baseline, ScenarioResult};
 
 impl Scheduler<'_> {
@@ -28,7 +27,9 @@ impl Scheduler<'_> {
             });
         }
         let due = outcome.pending.iter().copied().filter(|name| self.is_due(*name));
-        let mut histories: Vec<_> = due.map(History::new).collect();
+        let mut histories: Vec<_> = due
+            .map(|name| (name, self.session.options.history(name).into()))
+            .collect();
         histories.extend(self.plan_second_faults(outcome));
         let mut runs = 0;
         while !histories.is_empty() {
@@ -57,20 +58,20 @@ impl Scheduler<'_> {
     }
 
     fn is_due(&self, name: ScenarioName) -> bool {
-        let has_begun = self.first_event.as_ref().is_some_and(|history| history.name == name);
-        (self.is_extended || !name.is_extended()) && !has_begun && !name.scenario.has(Step::DaysPass)
+        let has_begun = self.first_event.as_ref().is_some_and(|(first, _)| *first == name);
+        (self.is_extended || !name.is_extended()) && !has_begun && !name.scenario.lets_days_pass()
     }
 
     /// Plays histories, and returns how many of them ran.
     async fn run_all(
         &mut self,
         outcome: &mut DrillOutcome,
-        mut histories: Vec<History>,
+        mut histories: Vec<(ScenarioName, Playback)>,
         jobs: usize,
     ) -> Result<usize, DrillError> {
         let (session, baseline) = (self.session, Arc::clone(&outcome.baseline));
-        let runs_alone = |history: &History| history.runs_alone(session.options, &baseline);
-        histories.sort_by_cached_key(|history| (runs_alone(history), history.name.scenario.waits() != (jobs > 1)));
+        let runs_alone = |(_, playback): &(_, Playback)| playback.runs_alone(session.options, &baseline);
+        histories.sort_by_cached_key(|next| (runs_alone(next), next.1.history.waits() != (jobs > 1)));
         let mut queue = VecDeque::from(histories);
         let starting = Semaphore::new(std::thread::available_parallelism().map_or(2, |cores| cores.get() * 2));
         let (mut running, mut failure, mut runs) = (FuturesUnordered::new(), None, 0);
@@ -104,9 +105,8 @@ impl Scheduler<'_> {
     }
 
     /// Leaves a scenario out if it is pointless by now or would disturb another client, and returns whether it did.
-    fn leaves_out(&self, outcome: &mut DrillOutcome, history: &History) -> bool {
-        let name = history.name;
-        if history.may_hit_others(&outcome.baseline) && self.session.recorder.lock().has_neighbours() {
+    fn leaves_out(&self, outcome: &mut DrillOutcome, &(name, ref playback): &(ScenarioName, Playback)) -> bool {
+        if playback.may_hit_others(&outcome.baseline) && self.session.recorder.lock().has_neighbours() {
             outcome.pending.retain(|pending| *pending != name);
             outcome.omit(
                 name.last().name,
@@ -122,12 +122,12 @@ impl Scheduler<'_> {
 async fn start_gently(
     session: &Session<'_>,
     baseline: &Baseline,
-    history: History,
+    (name, playback): (ScenarioName, Playback),
     pace: Pace,
     starting: &Semaphore,
 ) -> Result<ScenarioResult, DrillError> {
-    let (permit, name) = (starting.acquire().await, history.name);
-    let mut run = pin!(play(session, baseline, history, pace));
+    let permit = starting.acquire().await;
+    let mut run = play(session, baseline, playback, pace);
     let run = tokio::select! {
         run = &mut run => run,
         () = sleep(baseline.run.took * 3) => {

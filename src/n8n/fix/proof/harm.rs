@@ -1,6 +1,6 @@
 //! Whether a repaired workflow ends one scenario worse than its original. Pure functions.
 
-use crate::drill::observed::{EndKind, Run, TriggerEnd, TryReason};
+use crate::drill::observed::{EndKind, Note, Run, TriggerEnd, TryReason};
 use crate::drill::outcome::{CallName, DrillOutcome};
 use crate::drill::scenario::{Injection, ScenarioName};
 use crate::drill::verdict::{Baseline, Effect, KEY_FIELD, ScenarioResult, masked, state};
@@ -67,9 +67,9 @@ impl Comparison<'_> {
 
     /// Returns whether a person must now look into a job that needed none before.
     pub(super) fn is_new_review(self) -> bool {
-        let was_review = self.before.is_some_and(|before| before.run.sweeper_alerted);
+        let was_review = self.before.is_some_and(|before| before.run.has(Note::SweeperAlerted));
         let is_left = self.was_finished() && !self.is_finished();
-        self.is_in_review() && (is_left || (self.after.run.sweeper_alerted && !was_review))
+        self.is_in_review() && (is_left || (self.after.run.has(Note::SweeperAlerted) && !was_review))
     }
 
     /// Iterates over the calls that matter, each with how often it took effect before and after.
@@ -151,9 +151,10 @@ impl Comparison<'_> {
     fn stranded(self) -> Vec<String> {
         let ScenarioResult { run, judgement, .. } = self.after;
         // Only a second copy for all other recipients would reach one that a mail server has rejected.
-        let is_partly_sent = self.after.name.scenario.is_refusal()
+        let is_partly_sent = self.after.name.scenario.fault.is_refusal()
             && run.requests.iter().any(|request| {
-                run.failed.contains(&request.id) && request.summary.changes.iter().any(|change| change.kind == "email")
+                run.failed().contains(&request.id)
+                    && request.summary.changes.iter().any(|change| change.kind == "email")
             });
         let mut lost = self.counts().filter(|(_, before, after)| *before > 0 && *after == 0);
         if let Some((call, ..)) = lost.find(|(call, ..)| !self.may_wait(*call) && !is_partly_sent) {
@@ -245,7 +246,5 @@ fn is_failure(end: &TriggerEnd) -> bool {
 }
 
 fn ends_with_failure(run: &Run) -> bool {
-    [false, true]
-        .into_iter()
-        .any(|is_other| run.final_error_of(is_other).is_some_and(is_failure))
+    (0..=run.more_ids.len()).any(|job| run.final_error_of(job).is_some_and(is_failure))
 }

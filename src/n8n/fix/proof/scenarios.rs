@@ -89,7 +89,7 @@ impl Differences {
 fn played(outcome: &DrillOutcome) -> Vec<ScenarioResult> {
     let is_played = |result: &&ScenarioResult| {
         let has_own_run = ![ScenarioName::BASELINE, ScenarioName::days_pass()].contains(&result.name);
-        has_own_run && result.run.fired && result.judgement.doubt != Some(Doubt::NotFired)
+        has_own_run && result.run.has_fired() && result.judgement.doubt != Some(Doubt::NotFired)
     };
     outcome.results.iter().filter(is_played).cloned().collect()
 }

@@ -35,7 +35,7 @@ fn alerts(run: Run) -> Run {
 fn broken_rules(scenario: &str, before: Option<Run>, after: Run) -> Vec<Rule> {
     let mut outcome = outcome(baseline(Run::sends_receipt), Vec::new());
     outcome.target.reports_errors = true;
-    let result = |run| ScenarioResult::new(&outcome.baseline, scenario.parse().unwrap(), run);
+    let result = |run| ScenarioResult::of(&outcome.baseline, scenario, run);
     let (before, after) = (before.map(result), result(after));
     let comparison = Comparison {
         original: &outcome.baseline,
