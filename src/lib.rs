@@ -45,6 +45,8 @@ pub mod n8n;
 pub mod net;
 #[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod page;
+#[doc(hidden)]
+pub mod program;
 #[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod relay;
 mod replace;

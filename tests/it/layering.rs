@@ -4,9 +4,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The modules, each with its height: a module may use what is lower, and its own.
-const HEIGHTS: [(&str, u8); 31] = [
+const HEIGHTS: [(&str, u8); 32] = [
     ("deprecated", 13),
     ("fuzzing", 13),
+    ("program", 13),
     ("cli", 12),
     ("config", 11),
     ("suite", 10),

@@ -1,12 +1,12 @@
 //! A mail client that opens an SMTP session for each mail, as workflow engines do.
 
-use std::error::Error;
 use std::net::SocketAddr;
 
-use lettre::transport::smtp::authentication::Credentials;
-use lettre::{AsyncSmtpTransport, AsyncTransport as _, Message, Tokio1Executor};
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc2822;
 
 use super::job::AttemptResult;
+use crate::net::smtp::submit::{SubmitError, header_text, submit};
 
 /// A mail, and the user name to log in with.
 #[derive(Debug)]
@@ -21,33 +21,25 @@ pub(in crate::cli) struct DemoMail {
 impl DemoMail {
     /// Sends the mail once, with a new Message-ID.
     pub(in crate::cli) async fn send(&self, addr: SocketAddr) -> AttemptResult {
-        let message = match self.message() {
-            Ok(message) => message,
-            Err(error) => return AttemptResult::Refused(error.to_string()),
-        };
-        // "Dangerous" means without TLS; the server is this program's own.
-        let transport = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(addr.ip().to_string())
-            .port(addr.port())
-            .credentials(Credentials::new(self.login.clone(), "secret".to_owned()))
-            .build();
-        match transport.send(message).await {
-            Ok(_) => AttemptResult::Accepted,
-            Err(error) => match (error.status(), error.source()) {
-                (Some(code), Some(text)) => AttemptResult::Refused(format!("{code} {text}")),
-                (Some(code), None) => AttemptResult::Refused(code.to_string()),
-                // lettre reports the end of the connection as a reply that it cannot parse.
-                (None, _) if error.is_response() => AttemptResult::NoAnswer("the connection was closed".to_owned()),
-                (None, _) => AttemptResult::NoAnswer(error.to_string()),
-            },
+        match submit(addr, &self.login, self.sender, &self.recipient, &self.message()).await {
+            Ok(()) => AttemptResult::Accepted,
+            Err(error @ (SubmitError::Address(_) | SubmitError::Refused(_))) => {
+                AttemptResult::Refused(error.to_string())
+            }
+            Err(error) => AttemptResult::NoAnswer(error.to_string()),
         }
     }
 
-    fn message(&self) -> Result<Message, Box<dyn Error + Send + Sync>> {
-        let message = Message::builder()
-            .message_id(Some(format!("<{:016x}@worker.example>", fastrand::u64(..))))
-            .from(self.sender.parse()?)
-            .to(self.recipient.parse()?)
-            .subject(&self.subject);
-        Ok(message.body(self.text.to_owned())?)
+    fn message(&self) -> String {
+        let date = OffsetDateTime::now_utc().format(&Rfc2822).unwrap_or_default();
+        let lines = [
+            format!("Message-ID: <{:016x}@worker.example>", fastrand::u64(..)),
+            format!("From: {}", self.sender),
+            format!("To: {}", self.recipient),
+            format!("Subject: {}", header_text(&self.subject)),
+            "Content-Transfer-Encoding: 7bit".to_owned(),
+            format!("Date: {date}"),
+        ];
+        format!("{}\r\n\r\n{}\r\n", lines.join("\r\n"), self.text)
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! `lines`, `command`, `content` and `reply` only parse and write bytes. `client` owns a socket and sends its replies in order; `steps`
 //! asks the rules during a session, and `open_mail` owns the current mail: its attempt, and what the client has sent of it (`transaction`).
+//! `submit` is the other side of a session: it sends the demos' mails.
 //!
 //! The parser and the session loop are our own, because mailin-embedded 0.8.3 does not fit:
 //!
@@ -18,5 +19,6 @@ pub(crate) mod lines;
 pub(crate) mod open_mail;
 pub(crate) mod reply;
 pub(crate) mod steps;
+pub(crate) mod submit;
 pub(crate) mod transaction;
 mod waiting;
