@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::fault_log::FaultLog;
+use super::fault_log::{FaultLog, FaultState};
 use super::request::Request;
 use super::trigger_end::{EndKind, TriggerEnd};
 use crate::drill::scenario::History;
@@ -202,7 +202,8 @@ impl Run {
     /// Returns whether the client gave up on a call that the scenario did not delay, as it does when the machine is too busy.
     pub(crate) fn has_unplanned_timeout(&self) -> bool {
         self.requests.iter().any(|request| {
-            let is_planned = self.has_fired() && self.touched().contains(&request.id);
+            let mut fired = self.faults.iter().filter(|log| log.state != FaultState::NotFired);
+            let is_planned = fired.any(|log| log.touched.contains(&request.id));
             request.fate == Some(Fate::Lost) && request.summary.transport != Transport::Sql && !is_planned
         })
     }
