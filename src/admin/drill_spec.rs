@@ -37,7 +37,7 @@ pub(super) fn read(body: &[u8]) -> Result<DrillSpec, String> {
         let Some((_, own)) = FIELDS.iter().find(|(known, _)| *known == name) else {
             let allowed = FIELDS.map(|(name, _)| name).join(", ");
             return Err(format!(
-                "unknown field `{name}`. A drill over HTTP takes no command, file or database; its fields are {allowed}"
+                "unknown field `{name}`. A drill over HTTP takes no command, file or database; allowed: {allowed}"
             ));
         };
         if !value.is_null() {

@@ -46,6 +46,16 @@ impl fmt::Debug for SigningSecret {
 }
 
 impl SigningSecret {
+    /// Reads the value of a drill's `--sign`.
+    pub(crate) fn of_flag(text: &str) -> Result<Self, String> {
+        let (scheme, secret) = match text.split_once(':') {
+            Some(("stripe", secret)) => (SignatureScheme::Stripe, secret),
+            Some(("standard", secret)) => (SignatureScheme::Standard, secret),
+            _ => return Err("--sign is stripe:SECRET or standard:SECRET".to_owned()),
+        };
+        Self::parse(scheme, secret).map_err(|allowed| format!("the secret of --sign must be {allowed}"))
+    }
+
     /// Parses a secret.
     ///
     /// # Errors

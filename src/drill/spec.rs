@@ -13,7 +13,7 @@ use super::assumption::Assumption;
 use super::scenario::ScenarioName;
 use super::shell::{quoted_without_secrets, script_without_secrets};
 use crate::client::ToolArguments;
-use crate::deliver::{SignatureScheme, SigningSecret};
+use crate::deliver::SigningSecret;
 use crate::duration::parse_setting;
 use crate::firewall::AllowedPort;
 use crate::text::{as_text, serde_as_text};
@@ -167,14 +167,7 @@ impl DrillSpec {
     }
 
     pub(crate) fn signing_secret(&self) -> Result<Option<SigningSecret>, String> {
-        let (scheme, secret) = match self.sign.as_deref().map(|sign| sign.split_once(':')) {
-            None => return Ok(None),
-            Some(Some(("stripe", secret))) => (SignatureScheme::Stripe, secret),
-            Some(Some(("standard", secret))) => (SignatureScheme::Standard, secret),
-            Some(_) => return Err("--sign is stripe:SECRET or standard:SECRET".to_owned()),
-        };
-        let secret = SigningSecret::parse(scheme, secret).map(Some);
-        secret.map_err(|allowed| format!("the secret of --sign must be {allowed}"))
+        self.sign.as_deref().map(SigningSecret::of_flag).transpose()
     }
 
     pub(crate) fn headers(&self) -> Result<Vec<(String, String)>, String> {
