@@ -18,6 +18,7 @@ pub mod client;
 mod compression;
 #[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod config;
+mod database;
 #[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod deliver;
 mod deprecated;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The modules, each with its height: a module may use what is lower, and its own.
-const HEIGHTS: [(&str, u8); 32] = [
+const HEIGHTS: [(&str, u8); 33] = [
     ("deprecated", 13),
     ("fuzzing", 13),
     ("program", 13),
@@ -28,6 +28,7 @@ const HEIGHTS: [(&str, u8); 32] = [
     ("mime", 2),
     ("store", 2),
     ("ledger", 1),
+    ("database", 1),
     ("blocking", 0),
     ("client", 0),
     ("compression", 0),
