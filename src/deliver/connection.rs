@@ -1,16 +1,22 @@
 //! A connection that is opened first and then used for one request.
 
+use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use futures_util::{StreamExt as _, stream};
+use http::header::CONTENT_LENGTH;
 use http::{HeaderMap, StatusCode};
-use http_body_util::{BodyExt as _, Full};
-use hyper::body::Incoming;
+use http_body_util::combinators::UnsyncBoxBody;
+use http_body_util::{BodyExt as _, StreamBody};
+use hyper::body::{Frame, Incoming};
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
-use tokio::time::timeout;
+use tokio::sync::Barrier;
+use tokio::time::{sleep, timeout};
 
 use super::meter::{ByteStream, MeterTimes, MeteredStream, StreamMeter};
 use super::{DeliveryTarget, MAX_ANSWER_BYTES, OutgoingRequest, SendError, SendErrorKind};
@@ -18,12 +24,19 @@ use super::{DeliveryTarget, MAX_ANSWER_BYTES, OutgoingRequest, SendError, SendEr
 /// The time limit for closing a connection cleanly. Nobody waits for the result.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(100);
 
+/// The time that a receiver gets to read a request up to its last byte.
+const READ_TIME: Duration = Duration::from_millis(20);
+/// How long a last byte waits for the other request, which may have failed.
+const PARTNER_LIMIT: Duration = Duration::from_secs(2);
+
+type RequestBody = UnsyncBoxBody<Bytes, Infallible>;
+
 /// An open connection that has not sent its request yet. Dropping it closes the connection.
 pub struct OpenConnection {
     target: DeliveryTarget,
     address: SocketAddr,
     meter: StreamMeter,
-    sender: http1::SendRequest<Full<Bytes>>,
+    sender: http1::SendRequest<RequestBody>,
     driver: PolledConnection,
 }
 
@@ -31,7 +44,7 @@ pub struct OpenConnection {
 /// and copies that are released at the same moment would be sent up to half a millisecond apart.
 struct PolledConnection(Option<Pin<Box<HyperConnection>>>);
 
-type HyperConnection = http1::Connection<TokioIo<MeteredStream>, Full<Bytes>>;
+type HyperConnection = http1::Connection<TokioIo<MeteredStream>, RequestBody>;
 
 impl std::fmt::Debug for OpenConnection {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -48,7 +61,7 @@ pub struct ResponseHead {
     /// The headers.
     pub headers: HeaderMap,
     body: Incoming,
-    sender: http1::SendRequest<Full<Bytes>>,
+    sender: http1::SendRequest<RequestBody>,
     driver: PolledConnection,
 }
 
@@ -126,9 +139,29 @@ impl OpenConnection {
     }
 
     /// Sends a request and reads the head of its answer.
-    pub(super) async fn send(mut self, http_request: &OutgoingRequest) -> Result<ResponseHead, SendError> {
+    pub(super) async fn send(self, http_request: &OutgoingRequest) -> Result<ResponseHead, SendError> {
+        self.send_with(http_request, None).await
+    }
+
+    /// Does the same. With a barrier, the body's last byte waits for those of other requests, so that the receiver begins all at once.
+    pub(super) async fn send_with(
+        mut self,
+        http_request: &OutgoingRequest,
+        barrier: Option<Arc<Barrier>>,
+    ) -> Result<ResponseHead, SendError> {
         let request = http_request.request(&self.target);
         let request = request.map_err(|error| SendError::new(SendErrorKind::Protocol, error.to_string()))?;
+        let mut request = request.map(RequestBody::new);
+        match barrier {
+            Some(barrier) if http_request.body.is_empty() => drop(timeout(PARTNER_LIMIT, barrier.wait()).await),
+            Some(barrier) => {
+                request
+                    .headers_mut()
+                    .insert(CONTENT_LENGTH, http_request.body.len().into());
+                *request.body_mut() = with_last_byte_held(http_request.body.clone(), barrier);
+            }
+            None => {}
+        }
         let answer = self.driver.drive(self.sender.send_request(request)).await;
         let answer = answer.map_err(|error| SendError::from_hyper(&error))?;
         let (head, body) = answer.into_parts();
@@ -140,6 +173,17 @@ impl OpenConnection {
             driver: self.driver,
         })
     }
+}
+
+fn with_last_byte_held(mut body: Bytes, barrier: Arc<Barrier>) -> RequestBody {
+    let last = body.split_off(body.len() - 1);
+    let last = stream::once(async move {
+        sleep(READ_TIME).await;
+        drop(timeout(PARTNER_LIMIT, barrier.wait()).await);
+        last
+    });
+    let parts = stream::iter([body]).chain(last);
+    RequestBody::new(StreamBody::new(parts.map(|part| Ok(Frame::data(part)))))
 }
 
 impl ResponseHead {

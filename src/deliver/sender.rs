@@ -10,6 +10,7 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::net::{TcpStream, lookup_host};
+use tokio::sync::Barrier;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_util::sync::CancellationToken;
@@ -161,9 +162,19 @@ impl HttpSender {
         target: &DeliveryTarget,
         http_request: &OutgoingRequest,
     ) -> Result<(StatusCode, Bytes), SendError> {
+        self.request_with(target, http_request, None).await
+    }
+
+    /// Does the same, and releases the last byte of the body at a barrier if there is one.
+    pub(crate) async fn request_with(
+        &self,
+        target: &DeliveryTarget,
+        http_request: &OutgoingRequest,
+        barrier: Option<Arc<Barrier>>,
+    ) -> Result<(StatusCode, Bytes), SendError> {
         let opened = self.open(&self.resolve(target).await?).await?;
         let answer = async {
-            let head = opened.send(http_request).await?;
+            let head = opened.send_with(http_request, barrier).await?;
             let (status, mut body) = (head.status, BytesMut::new());
             match head.rest(&mut body).await {
                 Err(error) if error.what != SendErrorKind::TooLarge => Err(error),

@@ -274,3 +274,30 @@ async fn connections_that_are_opened_have_sent_nothing() {
     let sums = sender.store.total().providers["deliveries"].clone();
     assert_eq!((sums.counts.failed, sums.counts.lost), (10, 10));
 }
+
+#[tokio::test]
+async fn the_last_byte_of_a_request_waits_at_its_barrier() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let target = DeliveryTarget::parse(&format!("http://{}/", listener.local_addr().unwrap())).unwrap();
+    let (sender, request) = (TestSender::new().http_sender, OutgoingRequest::post(BODY));
+    let barrier = Arc::new(tokio::sync::Barrier::new(2));
+    let receive = async {
+        let (mut stream, mut received) = (listener.accept().await.unwrap().0, Vec::new());
+        while !received.ends_with(&BODY.as_bytes()[..BODY.len() - 1]) {
+            assert!(stream.read_buf(&mut received).await.unwrap() > 0 && !received.ends_with(b"}"));
+        }
+        assert!(
+            tokio::time::timeout(Duration::from_millis(100), stream.read_u8())
+                .await
+                .is_err()
+        );
+        barrier.wait().await;
+        assert_eq!(stream.read_u8().await.unwrap(), b'}');
+        stream.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").await.unwrap();
+    };
+    let (response, ()) = tokio::join!(
+        sender.request_with(&target, &request, Some(Arc::clone(&barrier))),
+        receive
+    );
+    assert_eq!(response.unwrap().0, 204);
+}
