@@ -9,14 +9,13 @@ use std::io::{IsTerminal, stderr, stdin, stdout};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use clap::Parser;
 use time::OffsetDateTime;
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::fmt::{format::Writer, time::FormatTime};
 use tracing_subscriber::{Layer, fmt, layer::SubscriberExt, registry, util::SubscriberInitExt};
 
-use crate::cli::{Cli, Command, CommandError, CommandOutcome, Console, Output, demo, serve};
+use crate::cli::{Cli, Command, CommandError, CommandOutcome, Console, Output, demo, serve, with_config};
 use crate::config::{self, Config, LogFormat};
 use crate::ledger::rfc3339;
 
@@ -34,11 +33,18 @@ pub async fn run() -> ExitCode {
         env,
         color,
     };
-    let parsed = Cli::try_parse();
+    let given: Vec<_> = std::env::args_os().collect();
+    let arguments = match with_config(given.clone(), &|name| std::env::var(name).ok()) {
+        Ok(arguments) => arguments,
+        Err(why) => {
+            Cli::report_rejected(&given, &why, &mut console);
+            return CommandOutcome::report(Err(CommandError::Usage(why)), &mut stderr());
+        }
+    };
+    let parsed = Cli::parse_arguments(&arguments);
     if let Some(error) = parsed.as_ref().err().filter(|error| error.use_stderr()) {
-        let arguments: Vec<_> = std::env::args_os().collect();
         Cli::report_rejected(
-            &arguments,
+            &arguments.words,
             message(error).lines().next().unwrap_or_default(),
             &mut console,
         );

@@ -175,7 +175,7 @@ pub(super) const DRILL: Type = object!("Drill" {
         remarks: List(&object! { label: Text, text: Text }),
         findings: List(&object! {
             verdict: VERDICT, category: Text, calls: List(&Count), title: Text, why: Text, fix: Text, assume: OrNull(&Text),
-            scenarios: TEXTS, repeat: Text, history: TEXTS, names: TEXTS, accept: TEXTS, accepted: Flag,
+            scenarios: TEXTS, repeat: Text, history: TEXTS, names: TEXTS, accept: TEXTS, accepted: Flag, differences: List(&Any),
         }),
         table: object! {
             columns: TEXTS,
@@ -194,7 +194,7 @@ pub(super) const DRILL: Type = object!("Drill" {
         cells: List(&object! {
             call: OrNull(&Count), fault: Text, count: OrNull(&Count), counts: List(&Count), note: Text, failed: Flag, unsteady: Flag,
             tried: Flag, again: OrNull(&Text), repeat: Text, verdict: VERDICT, review: Flag, extras: TEXTS,
-            read: OrNull(&Count), steps: Text,
+            read: OrNull(&Count), steps: Text, differences: List(&Any),
         }),
         reasons: List(&object! { call: Count, why: Text, change: Text }),
     }),

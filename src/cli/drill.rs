@@ -2,6 +2,7 @@
 
 mod accept;
 mod arguments;
+pub(super) mod config;
 mod file;
 mod fix;
 mod fix_arguments;
@@ -38,6 +39,10 @@ const DEMO_QUIET: Duration = Duration::from_millis(500);
 const DEMO_HOLD_LIMIT: Duration = Duration::from_secs(1);
 
 impl Drill {
+    pub(super) fn note_config(&mut self, fields: Vec<String>) {
+        self.spec.from_config = fields;
+    }
+
     pub(super) async fn run(self, console: &mut Console<'_>) -> Result<CommandOutcome, CommandError> {
         // Boxed, because these futures are large, and every command's future would be as large with them.
         if let Some(fix) = &self.fix {
@@ -49,6 +54,7 @@ impl Drill {
 
     async fn run_all(&self, console: &mut Console<'_>) -> Result<DrillSet, CommandError> {
         let drilled = self.drilled()?;
+        self.spec.database_url().map_err(CommandError::Usage)?;
         for ignored in self.ignored(drilled) {
             console.say(&format!("ackdrop: {ignored}"));
         }
@@ -63,7 +69,7 @@ impl Drill {
                 secrets::clean(&server.client.url)
             ));
         }
-        let result = self.run_with(drilled, &server, &accepted, &mut progress, console).await;
+        let result = Box::pin(self.run_with(drilled, &server, &accepted, &mut progress, console)).await;
         server.stop().await;
         let mut set = result?;
         set.note_unmatched(accepted.into_keys().map(|entry| entry.name));
@@ -84,7 +90,7 @@ impl Drill {
             .unless_stopped(server.process_setup(self, drilled, console))
             .await
             .ok_or_else(early)??;
-        let is_url = matches!(drilled, Drilled::Url(_));
+        let is_url = matches!(drilled, Drilled::Url(_)) && self.spec.app.is_none();
         if let Some(warning) = network::warning(is_url, setup.firewall.as_deref()).filter(|_| !self.spec.demo) {
             console.say(&warning);
         }

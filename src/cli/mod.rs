@@ -33,6 +33,7 @@ use std::ffi::OsString;
 use clap::{Parser, Subcommand};
 
 pub use self::console::{CommandError, CommandOutcome, Console};
+pub(crate) use self::drill::config::with_config;
 pub use self::flags::Flags;
 pub use self::output::Output;
 
@@ -146,6 +147,15 @@ impl Cli {
             }
             None => Command::Serve(self.flags),
         }
+    }
+
+    /// Parses the program's arguments, with those that a drill's config file adds.
+    pub(crate) fn parse_arguments(arguments: &drill::config::Arguments) -> Result<Self, clap::Error> {
+        let mut cli = Self::try_parse_from(&arguments.words)?;
+        if let Some(GivenCommand::Public(Command::Ask(SuiteCommand::Drill(drill)))) = &mut cli.command {
+            drill.note_config(arguments.from_file.clone());
+        }
+        Ok(cli)
     }
 
     /// Writes the reports that a drill with rejected arguments asks for, so that no earlier ones stay in place.

@@ -5,7 +5,7 @@ use std::fmt;
 use std::str::FromStr;
 
 /// All parts of a cause's name.
-const CAUSES: [&str; 18] = [
+const CAUSES: [&str; 19] = [
     "retry",
     "job-retry",
     "repeated-event",
@@ -24,6 +24,7 @@ const CAUSES: [&str; 18] = [
     "short-memory",
     "later-work",
     "no-fault",
+    "diverged",
 ];
 
 /// The reason that `--write-accept-file` gives a new entry.

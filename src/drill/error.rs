@@ -23,13 +23,18 @@ pub enum DrillError {
 }
 
 impl DrillError {
-    /// Adds a line to an error of the workflow.
-    pub(crate) fn with_line(self, line: &str) -> Self {
+    /// Rewrites the text of an error of the workflow.
+    pub(crate) fn map_text(self, change: impl Fn(&str) -> String) -> Self {
         match self {
-            Self::Workflow(why) => Self::Workflow(format!("{why}\n{line}")),
-            Self::NotStarted(why) => Self::NotStarted(format!("{why}\n{line}")),
-            Self::KnownEvent(why) => Self::KnownEvent(format!("{why}\n{line}")),
+            Self::Workflow(why) => Self::Workflow(change(&why)),
+            Self::NotStarted(why) => Self::NotStarted(change(&why)),
+            Self::KnownEvent(why) => Self::KnownEvent(change(&why)),
             other => other,
         }
+    }
+
+    /// Adds a line to an error of the workflow.
+    pub(crate) fn with_line(self, line: &str) -> Self {
+        self.map_text(|why| format!("{why}\n{line}"))
     }
 }

@@ -7,11 +7,12 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 use super::acceptance::AcceptedEntries;
+use super::error::DrillError;
 use super::observed::TryReason;
 use super::scenario::{History, Injection, Redelivery, ScenarioName, Step, When};
 use super::shell::quoted_without_secrets;
 use super::spec::{DrillSpec, flag};
-use super::target::{Target, TargetKind, TargetTraits, WorkerCommands};
+use super::target::{Job, JobCommand, Target, TargetKind, TargetTraits, WorkerCommands};
 use crate::client::SuiteClient;
 use crate::firewall::Firewall;
 
@@ -33,7 +34,7 @@ pub(crate) struct DrillOptions {
     /// What finishes jobs that were left unfinished. It runs twice after each job.
     pub(crate) sweep: Option<Arc<dyn Target>>,
     pub(crate) worker: Option<WorkerCommands>,
-    /// The variables that point a restarted worker at the server.
+    /// The variables that point the commands of the drill at the server.
     pub(crate) worker_env: BTreeMap<String, String>,
     /// For the drills of a repair, the nodes that an earlier branch has put through all scenarios.
     pub(crate) drilled_nodes: Option<BTreeSet<String>>,
@@ -116,9 +117,27 @@ impl DrillOptions {
         History { steps: steps.collect() }
     }
 
+    /// Returns whether the drill can kill a server or a worker, and start it again.
+    pub(crate) fn has_worker(&self) -> bool {
+        self.worker.is_some() || self.spec.app.is_some()
+    }
+
+    /// Runs a command of the user's for a job, and returns what it has printed.
+    pub(crate) async fn output_of(&self, flag: &'static str, command: &str, job: &Job) -> Result<String, DrillError> {
+        let command = JobCommand {
+            flag,
+            command: command.to_owned(),
+            env: self.worker_env.clone(),
+            firewall: self.firewall.clone(),
+            spec: self.spec.clone(),
+        };
+        let output = self.stop.run_until_cancelled(command.output(job)).await;
+        output.ok_or(DrillError::Stopped)?.map_err(DrillError::Workflow)
+    }
+
     /// Returns whether one process does the work of all runs.
     pub(crate) fn has_shared_process(&self) -> bool {
-        self.worker.is_some() || self.traits().is_hosted()
+        self.has_worker() || self.traits().is_hosted()
     }
 
     pub(crate) fn kills_worker(&self, name: ScenarioName) -> bool {
@@ -154,7 +173,7 @@ impl DrillOptions {
 
     /// Returns whether only what the drill starts can call, so that a run is over when its processes or executions have ended.
     pub(crate) fn is_self_contained(&self) -> bool {
-        self.is_private && self.traits().kind != TargetKind::Url && self.worker.is_none()
+        self.is_private && self.traits().kind != TargetKind::Url && !self.has_worker()
     }
 
     /// Returns whether the sender of the event sends it again after an error.
@@ -174,15 +193,21 @@ impl DrillOptions {
             let is_of_target = OF_TARGETS.split(' ').any(|own| own == name);
             !(is_implied || is_of_target || SELECTION.contains(&name) || name.contains("accept"))
         });
+        let is_given = |name: &str| !self.spec.from_config.iter().any(|own| own == name);
         let sweeper = self.sweep.iter().flat_map(|sweep| &sweep.traits().sweeper_flags);
+        let sweeper = sweeper.filter(|(name, _)| is_given(&name.replace('-', "_")));
         let sweeper: String = sweeper
             .map(|(name, value)| flag(name, &value.as_str().into()))
             .collect();
-        let target = if self.spec.demo {
-            "--demo"
-        } else {
-            &self.traits().arguments
+        let is_of_event = |name: &str| OF_TARGETS.split(' ').any(|own| own == name) && !name.starts_with("sweep");
+        let target = match is_given("workflow") && is_given("command") {
+            _ if self.spec.demo => "--demo",
+            // A value of the file may be a secret from a variable, so it stays there.
+            false if self.spec.flags(is_of_event).is_empty() && !self.traits().is_hosted() => "",
+            _ => &self.traits().arguments,
         };
         format!("{}{settings}{sweeper}{target}", self.flags)
+            .trim_end()
+            .to_owned()
     }
 }

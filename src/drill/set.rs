@@ -63,10 +63,7 @@ impl DrillSet {
     fn sort(&mut self) {
         self.drills.sort_by_cached_key(|(_, outcome)| {
             let worst = findings(outcome).first().map(|finding| finding.category);
-            let failed = outcome
-                .results
-                .iter()
-                .filter(|result| result.verdict() == Verdict::Duplicate);
+            let failed = outcome.results.iter().filter(|result| result.verdict().is_failure());
             (outcome.verdict(), worst, std::cmp::Reverse(failed.count()))
         });
     }

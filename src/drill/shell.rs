@@ -5,6 +5,9 @@ use std::ops::Range;
 use crate::ledger::secrets;
 use crate::terminal::is_control;
 
+/// The flags behind which a shell or an interpreter takes a script.
+pub(crate) const SCRIPT_FLAGS: [&str; 4] = ["-c", "-e", "-ec", "-lc"];
+
 /// Writes a text as one word of a shell.
 #[must_use]
 pub fn quoted(text: &str) -> String {
@@ -44,7 +47,7 @@ pub(crate) fn command_without_secrets(words: &[String]) -> String {
         .zip(flags)
         .map(|(word, flag)| match secret_start(flag, word) {
             Some(start) => hide(word, std::iter::once(start..word.len()), flag),
-            None if ["-c", "-e", "-ec", "-lc"].contains(&flag) => script_without_secrets(word),
+            None if SCRIPT_FLAGS.contains(&flag) => script_without_secrets(word),
             None => quoted_without_secrets(word),
         });
     shown.collect::<Vec<_>>().join(" ")

@@ -13,6 +13,7 @@ use super::assumption::Assumption;
 use super::scenario::ScenarioName;
 use super::shell::{quoted_without_secrets, script_without_secrets};
 use crate::client::ToolArguments;
+use crate::database::DatabaseUrl;
 use crate::deliver::SigningSecret;
 use crate::duration::parse_setting;
 use crate::firewall::AllowedPort;
@@ -46,6 +47,13 @@ pub(crate) struct DrillSpec {
     /// Try it on a small shop inside this program
     #[arg(long, conflicts_with_all = ["workflow", "command", "url"])]
     pub(crate) demo: bool,
+    /// Read further flags from this TOML file, with ${VARIABLE}; a flag that is given here wins
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: Option<String>,
+    /// The fields that this file has set.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(crate) from_config: Vec<String>,
     /// The body of the event; @FILE reads a file, and @- standard input
     #[arg(long, short, value_name = "BODY", requires = "workflow", help_heading = "Event")]
     pub(crate) data: Option<String>,
@@ -78,7 +86,22 @@ pub(crate) struct DrillSpec {
     /// Let the drill advance the clock of a server that it has not started
     #[arg(long, help_heading = "Scenarios")]
     pub(crate) advance_clock: bool,
-    /// Declare a call read-only, idempotent, key-enforced, repeatable, not-retried, an alert or a retry: 'idempotent=POST api.shop.example/*'; repeatable
+    /// Start your application with this command and the variables of `ackdrop env`; the drill kills and restarts it, and stops it at its end
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["demo", "worker_kill"], help_heading = "Your application")]
+    pub(crate) app: Option<String>,
+    /// Run this before each new job, as to add its user; the fields of a JSON object that it prints fill {setup.NAME} in the event
+    #[arg(long, value_name = "COMMAND", conflicts_with = "demo", help_heading = "Your application")]
+    pub(crate) setup: Option<String>,
+    /// Also compare what each job changes in this database: postgres://…, mysql://… or sqlite:PATH; the drill only reads it
+    #[arg(long, value_name = "URL", conflicts_with = "demo", help_heading = "Your application")]
+    pub(crate) database: Option<String>,
+    /// Compare only this table or column of --database; repeatable
+    #[arg(long, value_name = "TABLE[.COLUMN]", requires = "database", help_heading = "Your application")]
+    pub(crate) watch: Vec<String>,
+    /// Also compare the JSON or the number that this command prints, for any other store or your own query
+    #[arg(long, value_name = "COMMAND", conflicts_with = "demo", help_heading = "Your application")]
+    pub(crate) state: Option<String>,
+    /// Declare a call read-only, idempotent, key-enforced, repeatable, not-retried, an alert or a retry, or a column repeatable: 'idempotent=POST api.shop.example/*'; repeatable
     #[arg(long, value_name = "KIND=CALL", help_heading = "Verdict")]
     pub(crate) assume: Vec<Assumption>,
     /// Exit with 1 for this verdict too
@@ -157,13 +180,54 @@ impl DrillSpec {
     pub(crate) fn flags(&self, is_wanted: impl Fn(&str) -> bool) -> String {
         let (fields, usual) = (json!(self), json!(Self::usual()));
         let fields = fields.as_object().into_iter().flatten();
+        let fields = fields.filter(|(name, _)| !self.from_config.contains(name));
         let mut flags = String::new();
         for (name, value) in fields.filter(|(name, value)| is_wanted(name) && usual[name] != **value) {
             for value in value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice) {
-                flags += &flag(&name.replace('_', "-"), value);
+                let hidden = value
+                    .as_str()
+                    .filter(|_| name != "database")
+                    .map(|text| self.without_password_in_script(text));
+                flags += &flag(
+                    &name.replace('_', "-"),
+                    &hidden.map_or_else(|| value.clone(), Value::from),
+                );
             }
         }
         flags
+    }
+
+    /// Returns whether the drill compares the application's own data.
+    pub(crate) fn watches_data(&self) -> bool {
+        self.database.is_some() || self.state.is_some()
+    }
+
+    pub(crate) fn database_url(&self) -> Result<Option<DatabaseUrl>, String> {
+        let url = self.database.as_deref().map(str::parse);
+        url.transpose().map_err(|why| format!("--database: {why}"))
+    }
+
+    /// Returns a text without the password of the database.
+    pub(crate) fn without_password(&self, text: &str) -> String {
+        let url = self.database_url().ok().flatten();
+        url.map_or_else(|| text.to_owned(), |url| url.without_password(text))
+    }
+
+    /// Does the same for a command, which gets a variable in its place.
+    fn without_password_in_script(&self, text: &str) -> String {
+        let is_script = [&self.app, &self.setup, &self.state, &self.sweep]
+            .iter()
+            .any(|script| script.as_deref() == Some(text));
+        match self
+            .database
+            .as_ref()
+            .filter(|url| is_script && self.without_password(url) != **url)
+        {
+            Some(url) => self
+                .without_password(&text.replace(url, "$DATABASE_URL"))
+                .replace("[password]", "$DATABASE_PASSWORD"),
+            None => text.to_owned(),
+        }
     }
 
     pub(crate) fn signing_secret(&self) -> Result<Option<SigningSecret>, String> {
@@ -180,8 +244,11 @@ impl DrillSpec {
 }
 
 pub(super) fn flag(name: &str, value: &Value) -> String {
-    let is_script = name == "sweep" || name.starts_with("worker-");
+    let is_script = ["sweep", "app", "setup", "state"].contains(&name) || name.starts_with("worker-");
     match value {
+        Value::String(url) if name == "database" && !matches!(url.parse(), Ok(DatabaseUrl::Sqlite(_))) => {
+            "--database \"${DATABASE_URL:?}\" ".to_owned()
+        }
         Value::Bool(_) => format!("--{name} "),
         Value::String(script) if is_script => format!("--{name} {} ", script_without_secrets(script)),
         Value::String(text) => format!("--{name} {} ", quoted_without_secrets(text)),

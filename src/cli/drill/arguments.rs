@@ -50,6 +50,7 @@ Examples:
   ackdrop drill --demo
   ackdrop drill http://localhost:5678/webhook/order -d '{\"order\": \"{run}\", \"email\": \"b@example.com\"}'
   ackdrop drill http://localhost:3000/webhook --stripe-event checkout.session.completed --sign stripe:whsec_123
+  ackdrop drill http://localhost:3000/webhook -d '{\"user\": \"{run}\"}' --app 'npm start' --setup './add-user {run}' --database sqlite:app.db
   ackdrop drill -- python checkout.py '{run}'
   ackdrop drill workflow.json
   ackdrop drill workflows/ --junit drill.xml --markdown drill.md
@@ -58,7 +59,7 @@ Each {run} in the URL, the body, a header or the command becomes a new number, s
 The drill uses the ackdrop at --url, else the one on port 8080, else one of its own. A command gets the variables of `ackdrop env`.
 On Linux, what the drill starts cannot connect to web and mail ports directly.
 
-Exit codes: 0 safe, lost work, or only accepted duplicates; 1 a duplicate, or lost work with --fail-on lost; 2 inconclusive, or the drill could not run.";
+Exit codes: 0 safe, lost work, or only accepted duplicates; 1 a duplicate, diverged data, or lost work with --fail-on lost; 2 inconclusive, or the drill could not run.";
 
 /// What is drilled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -109,6 +110,7 @@ impl Drill {
             (Some(name), _) => Ok(Drilled::File(name)),
             (None, _) if self.spec.demo => Ok(Drilled::Demo),
             (None, _) if !self.spec.command.is_empty() => Ok(Drilled::Command),
+            (None, _) if self.spec.config.is_some() => wrong("there is no workflow: give the config file a `target`, such as the URL of your handler, or a `command`".to_owned()),
             (None, _) => {
                 wrong("there is no workflow: give the URL that starts it, a command behind --, or --demo".to_owned())
             }
@@ -142,7 +144,13 @@ impl Drill {
 
     /// Returns whether it starts any besides n8n.
     pub(super) fn starts_commands(&self, drilled: Drilled<'_>) -> bool {
-        drilled == Drilled::Command || self.has_sweep_command(drilled) || self.spec.worker_start.is_some()
+        let commands = [
+            &self.spec.worker_start,
+            &self.spec.app,
+            &self.spec.setup,
+            &self.spec.state,
+        ];
+        drilled == Drilled::Command || self.has_sweep_command(drilled) || commands.iter().any(|one| one.is_some())
     }
 
     fn has_sweep_command(&self, drilled: Drilled<'_>) -> bool {
@@ -152,7 +160,11 @@ impl Drill {
     /// Returns the flags that were given and have no effect, each with the reason.
     pub(super) fn ignored(&self, drilled: Drilled<'_>) -> Vec<String> {
         let (spec, is_file) = (&self.spec, matches!(drilled, Drilled::File(_)));
-        let is_serial = is_file || spec.sweep.is_some() || spec.redeliver_after.is_some();
+        let is_serial = is_file
+            || spec.sweep.is_some()
+            || spec.redeliver_after.is_some()
+            || spec.setup.is_some()
+            || spec.watches_data();
         let (has_sweep_data, has_no_event) = (spec.sweep_data.is_some(), spec.workflow.is_none());
         let for_event = "it is for a URL or a workflow file";
         #[rustfmt::skip]
@@ -160,7 +172,7 @@ impl Drill {
             ("-X", spec.request != Method::POST && (is_file || drilled == Drilled::Command), "it is for a URL"),
             ("--sweep-data", has_sweep_data && self.has_sweep_command(drilled), "the sweeper is a command"),
             ("--sweep-data", has_sweep_data && spec.sweep.is_none() && !is_file, "there is no --sweep"),
-            ("--jobs", is_serial && ![1, JOBS].contains(&spec.jobs), "with a workflow file, a sweeper or --redeliver-after, scenarios run one by one"),
+            ("--jobs", is_serial && ![1, JOBS].contains(&spec.jobs), "with a workflow file, a sweeper, a setup, watched data or --redeliver-after, scenarios run one by one"),
             ("--allow-port", !spec.allow_port.is_empty() && !self.starts_processes(drilled), "this drill starts no process"),
             ("-d", has_no_event && spec.data.is_some(), for_event),
             ("-H", has_no_event && !spec.header.is_empty(), for_event),

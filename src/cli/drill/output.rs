@@ -125,6 +125,7 @@ impl Drill {
             .iter()
             .map(Path::new)
             .chain(self.spec.provider.iter().map(AsRef::as_ref))
+            .chain(self.spec.config.iter().map(Path::new))
             .chain(self.accept_files());
         let resolved = file.canonicalize().ok();
         if is_json || inputs.any(|input| input.canonicalize().ok() == resolved) {

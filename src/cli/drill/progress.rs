@@ -10,7 +10,6 @@ use crate::cli::{CommandError, Console};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::report;
 use crate::drill::runner::DrillStep;
-use crate::drill::verdict::Verdict;
 use crate::drill::wording::counted;
 use crate::terminal::printable;
 
@@ -82,20 +81,24 @@ impl Progress {
                 self.outcome = *outcome;
                 let (calls, _, pending) = self.outcome.progress();
                 let (calls, runs, seconds) = (
-                    counted(calls, "call"),
+                    match (&self.outcome.baseline.data, calls) {
+                        (None, _) => format!("makes {}", counted(calls, "call")),
+                        (Some(_), 0) => "changes your data".to_owned(),
+                        (Some(_), _) => format!("makes {}, and your data is watched", counted(calls, "call")),
+                    },
                     counted(pending, "scenario"),
                     estimate.as_secs().max(1),
                 );
                 writeln!(
                     err,
-                    "It makes {calls}. Now {runs}, with something going wrong in each: about {seconds} s. Their results may add more. Ctrl+C ends it early."
+                    "It {calls}. Now {runs}, with something going wrong in each: about {seconds} s. Their results may add more. Ctrl+C ends it early."
                 )?;
                 String::new()
             }
             DrillStep::Done(result) => {
                 // A later call can still count for this run, so only a duplicate is final.
                 let note = match report::note(&self.outcome, &result) {
-                    note if result.verdict() == Verdict::Duplicate => note,
+                    note if result.verdict().is_failure() => note,
                     note if note.is_empty() => "no duplicate so far".to_owned(),
                     note => format!("so far: {note}"),
                 };

@@ -52,6 +52,7 @@ impl UsedServer {
             Drilled::Demo => false,
             Drilled::File(_) => is_named,
             Drilled::Command if is_set_up => is_named,
+            _ if drill.spec.app.is_some() => is_named,
             Drilled::Url(_) | Drilled::Command => is_named || is_there().await,
         };
         if is_used && is_set_up {
@@ -70,7 +71,7 @@ impl UsedServer {
         }
         // A workflow that runs already can only know the usual ports. All others learn the ports from variables.
         let builder = match drilled {
-            Drilled::Url(_) => Config::default().builder(),
+            Drilled::Url(_) if drill.spec.app.is_none() => Config::default().builder(),
             // The drill's n8n needs no pause before a TLS handshake, but a program of the user's may.
             Drilled::File(_) if !drill.starts_commands(drilled) => Suite::builder().tunnel_delay(Duration::ZERO),
             _ => Suite::builder(),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use serde::Deserialize as _;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::arguments::{Drill, Drilled};
 use super::server::{ProcessSetup, UsedServer};
@@ -11,7 +11,7 @@ use super::worker;
 use crate::cli::stripe::TRIGGER_PATH;
 use crate::cli::{CommandError, Console, json_body};
 use crate::deliver::{AllowedHosts, DeliveryTarget, HttpSender, SigningSecret};
-use crate::drill::target::{CommandTarget, EventRequest, Target, TriggeredEvent, UrlTarget};
+use crate::drill::target::{CommandTarget, EventRequest, Target, TriggeredEvent, UrlTarget, without_placeholders};
 use crate::ledger::secrets;
 use crate::mocks::stripe::trigger::Trigger;
 
@@ -70,6 +70,7 @@ impl Drill {
             TRIGGER_PATH,
             &fields,
             flag,
+            unrelated_event(),
         )))
     }
 
@@ -115,7 +116,7 @@ impl Drill {
     }
 
     fn url_target(&self, request: EventRequest) -> Result<UrlTarget, CommandError> {
-        let parsed = DeliveryTarget::parse(&request.url.replace("{run}", "1"));
+        let parsed = DeliveryTarget::parse(&without_placeholders(&request.url));
         let parsed =
             parsed.map_err(|error| CommandError::Usage(format!("`{}` {error}", secrets::clean(&request.url))))?;
         // The user has named this host, wherever it is.
@@ -123,6 +124,13 @@ impl Drill {
         let sender = sender.map_err(|error| CommandError::Usage(error.to_string()))?;
         Ok(UrlTarget::new(request, sender.timeout(self.spec.timeout)))
     }
+}
+
+/// Returns the fields that make a Stripe event one that no payment handler acts on.
+fn unrelated_event() -> Value {
+    let product =
+        json!({"id": "prod_Unrelated{run}", "object": "product", "name": "Unrelated", "active": false, "metadata": {}});
+    json!({"id": "evt_Unrelated{run}", "type": "product.created", "data": {"object": product}})
 }
 
 fn command_target(words: Vec<String>, setup: &ProcessSetup) -> Arc<dyn Target> {

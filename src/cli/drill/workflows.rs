@@ -10,7 +10,7 @@ use crate::cli::{CommandError, Console, env};
 use crate::drill::options::DrillOptions;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::set::DrillSet;
-use crate::drill::target::Target;
+use crate::drill::target::{JobCommand, Target};
 use crate::n8n::analysis::WorkflowSet;
 use crate::n8n::drill::{Series, SharedArguments, subject};
 use crate::n8n::model::GivenWorkflow;
@@ -54,6 +54,14 @@ impl Drill {
         let is_chosen = self.file.chosen.is_some() || given.iter().filter(|one| !one.is_sweeper).count() == 1;
         let workflows = WorkflowSet {
             sweep_event,
+            watches_data: self.spec.watches_data(),
+            job_setup: self.spec.setup.clone().map(|command| JobCommand {
+                flag: "--setup",
+                command,
+                env: setup.variables.clone(),
+                firewall: setup.firewall.clone(),
+                spec: self.spec.clone(),
+            }),
             ..n8n.workflows(given)
         };
         let series = self.series(n8n, server, setup, options, progress, arguments);

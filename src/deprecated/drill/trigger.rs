@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::deliver::HttpSender;
 use crate::drill::observed::{TriggerEnd, TryReason};
-use crate::drill::target::{CommandTarget, EventRequest, Started, Target, TargetTraits, UrlTarget};
+use crate::drill::target::{CommandTarget, EventRequest, Job, Started, Target, TargetTraits, UrlTarget};
 use crate::n8n::drill::{Workflow, WorkflowTarget};
 use crate::n8n::model::Change;
 
@@ -89,7 +89,7 @@ impl Trigger {
     /// Starts the workflow once and waits for its end. Dropping the future ends a command.
     pub async fn fire(&self, run: &str) -> TriggerEnd {
         let target = self.standalone();
-        let started = target.start(run, TryReason::First);
+        let started = target.start(&Job::new(run), TryReason::First);
         started.end.await
     }
 
@@ -148,8 +148,8 @@ impl Target for WholeRun {
         &self.1
     }
 
-    fn start(&self, run_id: &str, _: TryReason) -> Started<'_> {
-        let run_id = run_id.to_owned();
+    fn start(&self, job: &Job, _: TryReason) -> Started<'_> {
+        let run_id = job.id.clone();
         Started::without_processes(async move { self.0.run(&run_id).await.into_trigger_end(None) })
     }
 }

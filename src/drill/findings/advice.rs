@@ -230,7 +230,7 @@ pub(crate) fn for_loss(outcome: &DrillOutcome, result: &ScenarioResult, loss: Lo
             let fix = "Give each request a key of its own. If a key is too long, hash it instead of cutting it.";
             Advice::new("Two different requests have one key", why, fix)
         }
-        Loss::Silent => for_silent_loss(outcome, result, &missing.unwrap_or_default()),
+        Loss::Silent | Loss::Data => for_silent_loss(outcome, result, &missing.unwrap_or_default()),
     }
 }
 

@@ -112,7 +112,7 @@ pub(super) fn sender(outcome: &DrillOutcome, result: &ScenarioResult, duplicate:
             Cause::FailedRead
         }
         () if model::made_repeat(run, &first.request, &repeat.request) => Cause::ModelRetry,
-        () if scenario.has_event_between() && !is_repeated_at_once() => Cause::ShortMemory,
+        () if (scenario.has_event_between() || scenario.restarts()) && !is_repeated_at_once() => Cause::ShortMemory,
         () if scenario.fault.is_refusal() && run.failed().first() == Some(&first.request.id) && is_same_try => {
             Cause::RejectedRecipient
         }

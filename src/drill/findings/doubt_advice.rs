@@ -13,7 +13,7 @@ pub(crate) const HANDSHAKE_FIX: &str = "Let the client trust ackdrop's certifica
 
 pub(crate) fn for_doubt(outcome: &DrillOutcome, result: &ScenarioResult, doubt: &Doubt) -> Advice {
     let mut advice = words(outcome, result, doubt);
-    advice.assume = assumption(outcome, result, doubt);
+    advice.assume = advice.assume.or_else(|| assumption(outcome, result, doubt));
     if result.name.is_extended() && advice.assume.is_none() {
         let scenario = result.name.last().name;
         advice.fix += &format!(" If this scenario does not apply to you, add --skip {scenario}.");
@@ -57,6 +57,7 @@ fn words(outcome: &DrillOutcome, result: &ScenarioResult, doubt: &Doubt) -> Advi
     let (story, job) = (outcome.story(result.name), outcome.job_name());
     let call = doubt.call().map(|call| outcome.names[call].phrase()).unwrap_or_default();
     match doubt {
+        Doubt::Data(doubt) => super::data::for_doubt(outcome, doubt),
         Doubt::Error(text) => Advice::new("The drill could not run", text, ""),
         Doubt::Aborted(text) => Advice::new("The drill could not finish", text, ""),
         Doubt::Stopped => Advice::new("The drill was stopped", "It was still watching for late calls.", "Let it run to its end."),
@@ -73,6 +74,8 @@ fn words(outcome: &DrillOutcome, result: &ScenarioResult, doubt: &Doubt) -> Advi
         Doubt::RunFailed(RunFailure::Timeout(limit)) => Advice::new("A run did not end",
             format!("When {story}, the workflow is still busy after {}.", duration::text(*limit)),
             "Shorten its timeouts and retry delays for the drill, or raise --timeout."),
+        Doubt::RunFailed(RunFailure::Worker(text)) if outcome.has_app => Advice::new("The application has ended", text,
+            "Check that it can start again after a kill, and that a failed call does not end it again and again."),
         Doubt::RunFailed(RunFailure::Worker(text)) => Advice::new("The worker did not come back", text,
             "Check that --worker-kill kills the worker at once (kill -9), and that --worker-start starts it."),
         Doubt::JobNotRetried if let Some(call) = result.name.faulted_call() => job_not_back(outcome, result, call),

@@ -70,7 +70,7 @@ fn restart(outcome: &DrillOutcome, name: ScenarioName, run: &Run, one: &Try) -> 
     let event = &outcome.event;
     let text = match one.reason {
         TryReason::First | TryReason::WhileHeld | TryReason::ManualRetry => return None,
-        TryReason::AfterSuccess if name.scenario.has_event_between() => outcome.story(name),
+        TryReason::AfterSuccess if name.scenario.has_event_between() || name.scenario.restarts() => outcome.story(name),
         TryReason::AfterError if run.killed_after.is_none() => format!("the job fails, and the {event} arrives again"),
         TryReason::AfterError | TryReason::AfterSuccess => format!("the {event} arrives again"),
         TryReason::Sweep => "the sweeper runs".to_owned(),

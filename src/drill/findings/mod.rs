@@ -3,6 +3,7 @@
 pub(crate) mod accept;
 mod advice;
 mod cause;
+pub(crate) mod data;
 mod doubt_advice;
 mod gap_advice;
 mod history;
@@ -18,6 +19,7 @@ use super::observed::{Repeat, RepeatKind, TryReason};
 use super::outcome::{DrillOutcome, Gap};
 use super::scenario::{Injection, Redelivery, Scenario, ScenarioName};
 use super::target::Target;
+use super::verdict::data::Difference;
 use super::verdict::{Doubt, Duplicate, Loss, ScenarioResult, Verdict};
 use super::wording::{and, distinct, times};
 use crate::ledger::summary::{Category, Transport};
@@ -38,6 +40,8 @@ pub(crate) struct Finding {
     pub(crate) repeat: Option<Repeat>,
     /// Its duplicates: all of an accepted finding, and otherwise those that are not accepted.
     pub(crate) occurrences: Vec<Occurrence>,
+    /// What differs in the application's data, those of the example first.
+    pub(crate) differences: Vec<Difference>,
 }
 
 impl Finding {
@@ -56,6 +60,7 @@ impl Finding {
             scenarios: vec![ScenarioName::BASELINE],
             repeat: None,
             occurrences: Vec::new(),
+            differences: Vec::new(),
         }
     }
 }
@@ -95,6 +100,8 @@ pub(crate) fn findings_of_runs(outcome: &DrillOutcome) -> Vec<Finding> {
         .map(|(key, cases)| finding(outcome, key, cases))
         .collect();
     findings.sort_by_key(|finding| (finding.verdict, finding.category, finding.calls.first().copied()));
+    findings.extend(data::findings(outcome));
+    findings.sort_by_key(|finding| finding.verdict);
     findings
 }
 
@@ -133,7 +140,7 @@ fn keys<'o>(outcome: &DrillOutcome, result: &'o ScenarioResult) -> Vec<(Key, Opt
     // What a run does to later events is a finding, whatever it does to its own.
     if let Some(loss) = judgement
         .loss
-        .filter(|_| verdict == Verdict::Lost || result.blockage.is_some())
+        .filter(|loss| (verdict == Verdict::Lost && *loss != Loss::Data) || result.blockage.is_some())
     {
         keys.push((Key::Loss(discriminant(&loss)), None));
     }
@@ -236,6 +243,7 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
         scenarios,
         repeat,
         occurrences: occurrences.cloned().collect(),
+        differences: Vec::new(),
     }
 }
 

@@ -1,11 +1,13 @@
 //! The plain data that a drill collects: runs, their requests, how each start ended, and which node made a call.
 
+mod data;
 mod fault_log;
 pub(crate) mod origin;
 mod request;
 mod run;
 pub(crate) mod trigger_end;
 
+pub(crate) use self::data::{DataChange, STATE_TABLE};
 #[cfg(test)]
 pub(crate) use self::fault_log::FaultLog;
 pub(crate) use self::fault_log::FaultState;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::data::WatchedData;
 use super::fault_log::{FaultLog, FaultState};
 use super::request::Request;
 use super::trigger_end::{EndKind, TriggerEnd};
@@ -30,6 +31,7 @@ pub(crate) struct Run {
     pub(crate) responses: BTreeMap<u64, String>,
     /// Each start of the workflow, or of its sweeper.
     pub(crate) tries: Vec<Try>,
+    pub(crate) data: WatchedData,
     /// Each fault of its history.
     pub(crate) faults: Vec<FaultLog>,
     /// The last request before the worker or the command was killed.

@@ -20,14 +20,29 @@ impl DrillOutcome {
     /// Blames the scenario after which events no longer get through. Returns a doubt if the closing runs raise one.
     pub(crate) fn judge_closing_runs(&mut self) -> Option<Doubt> {
         let Some(call) = self.blocked_call() else {
-            return self
+            let surplus = self
                 .closing_runs
                 .iter()
                 .find_map(|closing| self.unexplained_surplus(closing));
+            return surplus.or_else(|| self.unchanged_data());
         };
         // The drill does not go on once events no longer get through.
         self.blocked.append(&mut self.pending);
         self.blame_for_blockage(call)
+    }
+
+    /// Returns a doubt if the latest closing run has made none of the baseline's changes to the data.
+    fn unchanged_data(&self) -> Option<Doubt> {
+        let is_missed = self
+            .baseline
+            .data
+            .as_ref()?
+            .is_missed_by(&self.closing_runs.last()?.run);
+        let text = format!(
+            "After the scenarios, a new {} without a fault no longer changed the data.",
+            self.event
+        );
+        is_missed.then_some(Doubt::Varies(text))
     }
 
     fn blame_for_blockage(&mut self, call: usize) -> Option<Doubt> {

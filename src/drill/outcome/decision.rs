@@ -52,7 +52,7 @@ impl Gap {
                     || outcome.has_result(Verdict::Inconclusive)
                     || !outcome.pending.is_empty()
                     || !outcome.blocked.is_empty();
-                !outcome.names.is_empty() && outcome.tried() == 0 && !is_explained
+                outcome.has_run() && outcome.tried() == 0 && !is_explained
             }
         }
     }
@@ -70,10 +70,11 @@ pub(crate) struct Check {
 
 /// The checks, in their order. The last one always applies.
 #[rustfmt::skip]
-static CHECKS: [Check; 13] = {
-    use Verdict::{Accepted, Duplicate, Inconclusive, Lost, Review, Safe};
+static CHECKS: [Check; 14] = {
+    use Verdict::{Accepted, Diverged, Duplicate, Inconclusive, Lost, Review, Safe};
     [
         check("duplicate",             Duplicate,    Exit::Failure,      |drill| drill.has_result(Duplicate)),
+        check("diverged",              Diverged,     Exit::Failure,      |drill| drill.has_result(Diverged)),
         check("inconclusive-scenario", Inconclusive, Exit::Inconclusive, |drill| drill.has_result(Inconclusive)),
         check("unfinished",            Inconclusive, Exit::Inconclusive, |drill| !drill.pending.is_empty()),
         check("blocked-scenarios",     Inconclusive, Exit::Inconclusive, |drill| Gap::BlockedScenarios.is_in(drill)),

@@ -3,6 +3,7 @@
 use super::{CallName, DrillOutcome, MAX_SINGLE_CALLS};
 use crate::drill::scenario::ScenarioName;
 use crate::drill::verdict::{Doubt, Duplicate, ScenarioResult};
+use crate::drill::wording::counted;
 
 impl DrillOutcome {
     /// Returns whether the result of a scenario depends on the other scenarios.
@@ -44,6 +45,15 @@ impl DrillOutcome {
         match name.second {
             Some(second) => format!("{story}, and then {}", second.story),
             None => story,
+        }
+    }
+
+    /// Says what the scenarios are run on: `2 calls and the data`.
+    pub(crate) fn subjects(&self, calls: usize) -> String {
+        match (&self.baseline.data, counted(calls, "call")) {
+            (None, calls) => calls,
+            (Some(_), _) if calls == 0 => "your data".to_owned(),
+            (Some(_), calls) => format!("{calls} and your data"),
         }
     }
 

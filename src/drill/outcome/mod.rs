@@ -72,6 +72,8 @@ pub(crate) struct DrillOutcome {
     /// The addresses for which a TLS handshake failed only after the baseline.
     pub(crate) failed_handshakes: Vec<String>,
     pub(crate) fails_on_lost: bool,
+    /// Whether the drill has started the application.
+    pub(crate) has_app: bool,
     /// Whether the clock advanced before each try of a job but the first.
     pub(crate) has_delayed_retries: bool,
     /// How long the drill watched for late calls. None if nothing could call once the command's processes had ended.
@@ -129,7 +131,11 @@ impl DrillOutcome {
         };
         let named_baseline = options.spec.only.iter().find(|name| **name == ScenarioName::BASELINE);
         let mut outcome = Self {
-            event: options.traits().event_name.clone(),
+            // With watched data, `{run}` names whose rows these are, and not what arrives.
+            event: match options.spec.watches_data() {
+                true => "event".to_owned(),
+                false => options.traits().event_name.clone(),
+            },
             direct: DirectConnections::of(options, baseline.is_async),
             model_assumptions: model::assumptions(options, &baseline),
             has_delayed_retries: !baseline.is_async && options.delay_before(retry).is_some(),
@@ -141,6 +147,7 @@ impl DrillOutcome {
             omitted,
             is_whole: options.spec.only.is_empty() && options.spec.skip.is_empty(),
             fails_on_lost: options.spec.fail_on.is_some(),
+            has_app: options.spec.app.is_some(),
             hold_limit: options.spec.hold_limit,
             selection: options.selection(),
             date: today(),
@@ -279,6 +286,31 @@ impl DrillOutcome {
         self.results.iter_mut().chain(earlier)
     }
 
+    /// Lets a further run without a fault show what varies in the data, and returns whether it could.
+    pub(crate) fn add_plain_run(&mut self, run: &Run) -> bool {
+        let is_sound = run.failure.is_none() && run.final_error().is_none();
+        let is_usable = (self.baseline.data.as_ref()).is_some_and(|data| is_sound && !data.is_missed_by(run));
+        if is_usable {
+            Arc::make_mut(&mut self.baseline)
+                .data
+                .iter_mut()
+                .for_each(|data| data.add_plain_run(run));
+            self.judge_again(|_| {});
+        }
+        is_usable
+    }
+
+    /// Takes a result as confirmed, without a further run.
+    pub(crate) fn confirm(&mut self, name: ScenarioName) {
+        let results = self.results.iter_mut().filter(|result| result.name == name);
+        results.for_each(|result| result.is_confirmed = true);
+    }
+
+    /// Returns whether the drill came as far as a baseline.
+    pub(crate) fn has_run(&self) -> bool {
+        !self.names.is_empty() || self.baseline.data.is_some()
+    }
+
     /// Sets the results aside, so that all scenarios are pending.
     pub(crate) fn begin_again(&mut self) {
         for result in self
@@ -307,7 +339,7 @@ impl DrillOutcome {
         self.results.iter().flat_map(|result| &result.judgement.duplicates)
     }
 
-    /// Returns whether a database was behind a relay, so that the drill saw its writes.
+    /// Returns whether the drill saw the writes to a database, in snapshots or behind a relay.
     pub(crate) fn has_watched_database(&self) -> bool {
         let runs = self
             .results
@@ -315,7 +347,7 @@ impl DrillOutcome {
             .map(|result| &result.run)
             .chain([&self.baseline.run]);
         let mut requests = runs.flat_map(|run| &run.requests);
-        requests.any(|request| request.summary.transport == Transport::Sql)
+        self.baseline.data.is_some() || requests.any(|request| request.summary.transport == Transport::Sql)
     }
 
     /// Returns what a key or a claim should be made from. That is never the event, because one payment has several.

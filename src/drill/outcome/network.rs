@@ -27,7 +27,7 @@ impl DirectConnections {
     pub(crate) fn of(options: &DrillOptions, has_worker: bool) -> Self {
         let firewall = options.firewall.as_deref();
         let enforced = firewall.filter(|firewall| firewall.unenforced().is_none());
-        let is_url = options.traits().kind == TargetKind::Url;
+        let is_url = options.traits().kind == TargetKind::Url && options.spec.app.is_none();
         let note = warning(is_url, firewall).or_else(|| {
             let open: Vec<_> = enforced?.ports.exceptions().iter().map(u16::to_string).collect();
             let open = if open.is_empty() {

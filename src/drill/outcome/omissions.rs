@@ -20,7 +20,7 @@ impl DrillOutcome {
 
     /// Returns why a slow scenario of a hosted target cannot change the verdict. A duplicate that may be accepted is no such reason.
     fn known_to_repeat(&self, name: ScenarioName) -> Option<&'static str> {
-        if self.may_accept || !self.target.is_hosted() || !self.is_whole {
+        if self.may_accept || !self.target.is_hosted() || self.baseline.data.is_some() || !self.is_whole {
             None
         } else if name.is_extended() && self.repeats_every_call() {
             Some("every call is repeated without them, too; repair that first")

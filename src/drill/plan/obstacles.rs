@@ -14,6 +14,10 @@ pub(super) fn inapplicable(options: &DrillOptions, baseline: &Baseline, name: Sc
     if name.scenario.redelivery == Redelivery::ManualRetry && !options.traits().is_hosted() {
         return Some("it needs a workflow file".to_owned());
     }
+    // An application without a database may keep everything in memory, so that a restart leaves nothing to compare.
+    if name.scenario.restarts() && (options.spec.app.is_none() || options.spec.database.is_none()) {
+        return Some("it needs --app and --database".to_owned());
+    }
     if name.read.is_some_and(|read| read >= baseline.reads.len()) {
         return Some(format!("the workflow makes {}", counted(baseline.reads.len(), "read")));
     }
@@ -68,7 +72,7 @@ pub(super) fn impossible(options: &DrillOptions, baseline: &Baseline, name: Scen
     let kills_command = name.has_fault(Injection::Kill) && !options.kills_worker(name);
     let is_own_call = |call: usize| !baseline.is_async && baseline.calls[call].request.id <= baseline.run.ended_after;
     if kills_command && !(target.is_command() && name.faulted_call().is_some_and(is_own_call)) {
-        return Some("needs --worker-kill, a command that kills your server or worker");
+        return Some("needs --app, or --worker-kill: a command that kills your server or worker");
     }
     (options.spec.once && (is_only_redelivery || kills_command)).then_some("left out by --once")
 }
@@ -82,6 +86,8 @@ fn lacks_other_event(options: &DrillOptions, baseline: &Baseline, scenario: &Sce
         Some("its trigger sends one event at a time")
     } else if !target.names_run {
         Some("needs {run} in the event")
+    } else if is_concurrent && baseline.calls.is_empty() {
+        Some("the changes of two jobs cannot be told apart")
     } else if is_concurrent && !baseline.is_marked {
         Some("needs the event's {run} in every call")
     } else {

@@ -29,7 +29,9 @@ pub(super) fn with_accepted(outcome: &DrillOutcome, accepted: usize) -> String {
     let new = too_often(outcome, |one| !one.is_accepted);
     let is_changed = runtime(outcome).is_some_and(|(_, changes)| changes.iter().any(|change| change.may_be_guard));
     let (text, color) = match outcome.verdict() {
+        Verdict::Duplicate if new.is_empty() => ("written twice".to_owned(), RED),
         Verdict::Duplicate => (shortened(&and(&new), MAX_TEXT), RED),
+        Verdict::Diverged => ("data can diverge".to_owned(), RED),
         Verdict::Inconclusive => ("inconclusive".to_owned(), GREY),
         Verdict::Lost => (
             "work can be lost".to_owned(),

@@ -14,7 +14,7 @@ pub(crate) fn test_cases(outcome: &DrillOutcome) -> Vec<TestCase> {
     let title = |name: ScenarioName| format!("{name} {}", outcome.story(name));
     let run = outcome.results.iter().map(|result| {
         let element = match result.verdict() {
-            Verdict::Duplicate => "failure",
+            Verdict::Duplicate | Verdict::Diverged => "failure",
             Verdict::Lost if outcome.fails_on_lost => "failure",
             Verdict::Inconclusive => "error",
             // The drill passes, but this is no success.
@@ -27,8 +27,17 @@ pub(crate) fn test_cases(outcome: &DrillOutcome) -> Vec<TestCase> {
             .filter(|finding| finding.scenarios.contains(&result.name));
         let lines = own.flat_map(|finding| {
             let advice = [&finding.advice.title, &finding.advice.why, &finding.advice.fix].map(String::clone);
+            let assume = finding
+                .advice
+                .assume
+                .iter()
+                .map(|flag| format!("If it is harmless: {flag}"));
             let flags = accept_flags(outcome, finding).map(|flags| format!("To accept it: {flags}"));
-            advice.into_iter().chain(acceptances(outcome, finding)).chain(flags)
+            advice
+                .into_iter()
+                .chain(acceptances(outcome, finding))
+                .chain(flags)
+                .chain(assume)
         });
         let text: String = lines.map(|line| line + "\n").collect();
         let text = match outcome.repeat(result.name) {

@@ -6,7 +6,7 @@ use super::escaped;
 use super::limits::unwatched_database;
 use super::remarks::remarks;
 use super::summary::{accept_flags, acceptances, note, runtime, sentence, too_often};
-use super::table::table;
+use super::table::{DATA, table};
 use super::timeline::write_timeline;
 use crate::drill::findings::{Finding, capitalized, findings};
 use crate::drill::outcome::DrillOutcome;
@@ -38,7 +38,7 @@ pub(super) fn main(outcome: &DrillOutcome) -> String {
     let mut page = format!(
         "<main data-verdict=\"{}\">\n<h1>{headline}</h1>\n{}",
         style(outcome.verdict()),
-        caveat(unwatched_database(outcome))
+        caveat(unwatched_database(outcome).as_deref())
     );
     let mut linked = write_table(outcome, &mut page);
     let findings = findings(outcome);
@@ -89,7 +89,7 @@ fn write_table(outcome: &DrillOutcome, page: &mut String) -> Vec<ScenarioName> {
     if table.rows.is_empty() {
         return linked;
     }
-    *page += "<p class=\"why\">Each cell says how often a call took effect at worst, under one kind of failure. Click one to see how.</p>\n";
+    *page += "<p class=\"why\">Each cell says how often a call or a change took effect at worst, under one kind of failure. Click one to see how.</p>\n";
     let titles: String = table
         .columns
         .iter()
@@ -99,9 +99,13 @@ fn write_table(outcome: &DrillOutcome, page: &mut String) -> Vec<ScenarioName> {
     for row in &table.rows {
         let _ = write!(
             page,
-            "<tr><td><strong>{}</strong><small>call {}</small></td>",
+            "<tr><td><strong>{}</strong><small>{}</small></td>",
             escaped(&row.name),
-            row.number
+            if row.number == DATA {
+                "your data".to_owned()
+            } else {
+                format!("call {}", row.number)
+            }
         );
         for cell in &row.cells {
             let Some(cell) = cell else {
@@ -109,7 +113,7 @@ fn write_table(outcome: &DrillOutcome, page: &mut String) -> Vec<ScenarioName> {
                 continue;
             };
             let class = match cell.verdict {
-                Verdict::Duplicate => "n x",
+                Verdict::Duplicate | Verdict::Diverged => "n x",
                 Verdict::Inconclusive | Verdict::Lost => "n q",
                 Verdict::Accepted => "n a",
                 Verdict::Review | Verdict::Safe => "n",
@@ -144,7 +148,7 @@ fn write_finding(outcome: &DrillOutcome, finding: &Finding, page: &mut String) {
             escaped(flag)
         );
     }
-    if !outcome.names.is_empty() {
+    if outcome.has_run() {
         let example = finding.scenarios[0];
         let lead = match outcome.result(example) {
             Some(_) => format!("<a href=\"#{}\">See how</a>, or repeat it", anchor(example)),
@@ -161,7 +165,7 @@ fn write_finding(outcome: &DrillOutcome, finding: &Finding, page: &mut String) {
 
 /// Writes the list of all scenarios, and their timelines. That of the first linked one is visible.
 fn write_scenarios(outcome: &DrillOutcome, linked: &[ScenarioName], page: &mut String) {
-    if outcome.names.is_empty() {
+    if !outcome.has_run() {
         return;
     }
     let mut results: Vec<&ScenarioResult> = outcome.results.iter().collect();
@@ -183,6 +187,13 @@ fn write_scenarios(outcome: &DrillOutcome, linked: &[ScenarioName], page: &mut S
             anchor(result.name)
         );
         write_timeline(outcome, result, &mut stories);
+        for difference in &result.judgement.data.differences {
+            let _ = writeln!(
+                stories,
+                "<p class=\"event\">In the end, <em>{}</em>.</p>",
+                escaped(&difference.summary())
+            );
+        }
         let _ = writeln!(
             stories,
             "<p class=\"repeat\">Repeat it: {}</p>\n</section>",

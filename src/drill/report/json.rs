@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::data;
 use super::limits::{assumptions, omissions, unwatched_database};
 use super::remarks::{extras, remarks, warnings};
 use super::summary::{entries_to_accept, note, sentence, too_often};
@@ -42,7 +43,7 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
         (direct.blocked.iter()).map(|(call, count)| json!({"host": call.host, "port": call.port, "count": count}));
     let accepted = accepted_names(outcome);
     let mut shown = json!({
-        "verdict": verdict_name(outcome.verdict(), !accepted.is_empty()),
+        "verdict": verdict_name(outcome.verdict(), has_duplicate(&accepted)),
         "verdict_without_accepted": without_accepted(outcome.verdict()),
         "decided_by": outcome.decision().name,
         "accepted": accepted,
@@ -61,13 +62,16 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
         "omitted": omissions(outcome),
         "remarks": remarks.collect::<Vec<_>>(),
         "not_tried": names(&outcome.pending),
-        "failed": outcome.results.iter().filter(|result| result.verdict() == Verdict::Duplicate).count(),
+        "failed": outcome.results.iter().filter(|result| result.verdict().is_failure()).count(),
         "others": outcome.others,
         "direct_connections": {"blocked_ports": direct.ports, "blocked": blocked.collect::<Vec<_>>(), "note": direct.note},
         "date": outcome.date,
     });
     if let Some(Doubt::Error(text)) = &outcome.doubt {
         shown["error"] = text.as_str().into();
+    }
+    if let Some(baseline) = &outcome.baseline.data {
+        shown["data"] = data::json(outcome, baseline);
     }
     let warnings = warnings(outcome);
     if !warnings.is_empty() || outcome.target.runtime.is_some() {
@@ -85,7 +89,16 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
 
 /// Returns the name of a verdict. An accepted duplicate is still a duplicate.
 pub(super) fn verdict_name(verdict: Verdict, has_duplicate: bool) -> &'static str {
-    if has_duplicate { Verdict::Duplicate } else { verdict }.name()
+    match verdict {
+        _ if has_duplicate => Verdict::Duplicate.name(),
+        Verdict::Accepted => Verdict::Diverged.name(),
+        _ => verdict.name(),
+    }
+}
+
+/// Returns whether any of these names of findings is that of a duplicate.
+pub(super) fn has_duplicate(names: &[String]) -> bool {
+    names.iter().any(|name| !name.ends_with("+diverged"))
 }
 
 /// Returns the name of the verdict that decides the exit code.
@@ -102,6 +115,8 @@ fn cell(outcome: &DrillOutcome, result: &ScenarioResult) -> Value {
         .duplicates
         .iter()
         .find(|duplicate| duplicate.call == name.call);
+    let has_duplicate =
+        !judgement.duplicates.is_empty() || judgement.data.failures().any(|one| one.verdict == Verdict::Duplicate);
     let extras = judgement
         .extras
         .iter()
@@ -111,13 +126,14 @@ fn cell(outcome: &DrillOutcome, result: &ScenarioResult) -> Value {
         "read": name.read.map(|read| read + 1),
         "fault": name.faults(),
         "steps": result.run.history.to_string(),
-        "verdict": verdict_name(result.verdict(), !judgement.duplicates.is_empty()),
+        "verdict": verdict_name(result.verdict(), has_duplicate),
         "review": result.verdict() == Verdict::Review,
         "count": name.call.map(|call| judgement.counts[call]),
         "counts": judgement.counts,
         "extras": extras.collect::<Vec<_>>(),
+        "differences": judgement.data.differences.iter().map(data::difference_json).collect::<Vec<_>>(),
         "note": note(outcome, result),
-        "failed": result.verdict() == Verdict::Duplicate,
+        "failed": result.verdict().is_failure(),
         "unsteady": result.is_unsteady,
         "tried": result.run.has_fired() && result.untried().is_none(),
         "again": own.or(judgement.duplicates.first()).map(|duplicate| evidence(outcome, result, duplicate)),
@@ -127,7 +143,8 @@ fn cell(outcome: &DrillOutcome, result: &ScenarioResult) -> Value {
 
 fn finding(outcome: &DrillOutcome, finding: &Finding) -> Value {
     json!({
-        "verdict": finding.verdict.name(),
+        "verdict": finding.differences.first().map_or(finding.verdict, |first| first.verdict).name(),
+        "differences": finding.differences.iter().map(data::difference_json).collect::<Vec<_>>(),
         "names": finding.names(),
         "accept": entries_to_accept(outcome, finding),
         "accepted": finding.verdict == Verdict::Accepted,

@@ -5,13 +5,13 @@ use std::time::Duration;
 use crate::drill::assumption::{Assumed, is_assumed};
 use crate::drill::observed::FaultState;
 use crate::drill::outcome::{CallName, DrillOutcome};
-use crate::drill::runner::OTHER_KEY_TRIES;
+use crate::drill::runner::{DATA_RACES, OTHER_KEY_TRIES};
 use crate::drill::scenario::ScenarioName;
 use crate::drill::verdict::{Doubt, Effect, OpenCalls, ScenarioResult, Verdict, masked};
 use crate::drill::wording::{and, distinct, time_span};
 use crate::duration;
 use crate::ledger::Outcome;
-use crate::ledger::summary::Category;
+use crate::ledger::summary::{Category, Transport};
 
 const NO_DATABASE: &str = "No database was watched: a duplicate in your own tables would not be seen.";
 
@@ -50,6 +50,11 @@ pub(crate) fn assumptions(outcome: &DrillOutcome) -> Vec<String> {
     let passed_over = outcome.results.iter().any(is_assumed);
     let passed_over =
         passed_over.then(|| "a failed call that the job or its sweeper passes over is not retried later".to_owned());
+    let left_to_snapshots = baseline.left_to_snapshots(true);
+    let declared = baseline
+        .assumptions
+        .iter()
+        .filter(|one| !left_to_snapshots.contains(one));
     harmless
         .into_iter()
         .chain(unread)
@@ -59,7 +64,7 @@ pub(crate) fn assumptions(outcome: &DrillOutcome) -> Vec<String> {
         .chain(assumed_alerts(outcome))
         .chain(repeated_alerts(outcome))
         .chain(key_lives(outcome))
-        .chain(baseline.assumptions.iter().map(ToString::to_string))
+        .chain(declared.map(ToString::to_string))
         .collect()
 }
 
@@ -126,10 +131,13 @@ fn key_lives(outcome: &DrillOutcome) -> Option<String> {
     (!lives.is_empty()).then(|| format!("every retry comes within {}", and(&lives)))
 }
 
-/// Returns the line that stands below the headline of a drill that passes, if it could not see a database.
-pub(crate) fn unwatched_database(outcome: &DrillOutcome) -> Option<&'static str> {
-    let has_passed = outcome.verdict() >= Verdict::Lost && !outcome.names.is_empty();
-    (has_passed && !outcome.has_watched_database()).then_some(NO_DATABASE)
+/// Returns the line that stands below the headline of a drill that passes, if it could not see all of the application's data.
+pub(crate) fn unwatched_database(outcome: &DrillOutcome) -> Option<String> {
+    let has_passed = outcome.verdict() >= Verdict::Lost && outcome.has_run();
+    match outcome.baseline.data.as_ref().filter(|_| has_passed) {
+        Some(data) => super::data::caveat(data),
+        None => (has_passed && !outcome.has_watched_database()).then(|| NO_DATABASE.to_owned()),
+    }
 }
 
 /// Returns these lists for a report that has no other place for them.
@@ -142,8 +150,15 @@ pub(crate) fn as_lines(outcome: &DrillOutcome) -> String {
     let lines = lists
         .into_iter()
         .flat_map(|(label, list)| list.into_iter().map(move |one| format!("{label}: {one}.")));
-    let database = unwatched_database(outcome).map(str::to_owned);
-    database.into_iter().chain(lines).collect::<Vec<_>>().join("\n")
+    let data = super::data::remarks(outcome)
+        .into_iter()
+        .filter(|(_, text)| !text.is_empty());
+    let lines = data.map(|(label, text)| format!("{label}: {text}.")).chain(lines);
+    unwatched_database(outcome)
+        .into_iter()
+        .chain(lines)
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 /// Returns each gap of this drill, with its reason and, where there is one, its remedy.
@@ -188,6 +203,27 @@ pub(crate) fn omissions(outcome: &DrillOutcome) -> Vec<String> {
     ];
     more.into_iter()
         .flatten()
+        .chain(data_omissions(outcome))
         .chain(reasons.iter().map(of_reason))
+        .collect()
+}
+
+/// Returns what a drill that has watched the data can have missed there.
+fn data_omissions(outcome: &DrillOutcome) -> Vec<String> {
+    let mut calls = outcome.baseline.calls.iter();
+    let has_relay = calls.any(|call| call.request.summary.transport == Transport::Sql);
+    let mut races = outcome
+        .results
+        .iter()
+        .filter(|result| result.run.history.is_concurrent());
+    let has_raced = races.any(|race| race.run.history.jobs() == 1 && !race.verdict().is_failure());
+    let race = format!(
+        "every timing of two deliveries at once (they began together {DATA_RACES} times; a short race between two statements can be missed)"
+    );
+    let crash = "a crash between two writes to the database (needs a PostgreSQL relay)".to_owned();
+    let all = [has_raced.then_some(race), (!has_relay).then_some(crash)]
+        .into_iter()
+        .flatten();
+    all.filter(|_| outcome.baseline.data.is_some() && outcome.verdict() >= Verdict::Lost)
         .collect()
 }

@@ -17,7 +17,7 @@ const BUDGET: usize = 55_000;
 
 pub(crate) fn markdown(set: &DrillSet) -> String {
     let mut out = format!("## {} {}\n", mark(set.verdict()).0, plain(&summary(set)));
-    out.extend(unwatched_database(set).map(|line| format!("{line}\n")));
+    out.extend(unwatched_database(set).map(|line| format!("{}\n", plain(&line))));
     if set.drills().len() > 1 {
         out += "\n| | Workflow | Result |\n| --- | --- | --- |\n";
         for (subject, outcome) in set.drills() {
@@ -80,7 +80,7 @@ fn details(outcome: &DrillOutcome) -> String {
         }
         // The whole command would put the event's data into a pull request.
         let example = finding.scenarios[0];
-        if !outcome.names.is_empty() && !outcome.needs_whole_drill(example) {
+        if outcome.has_run() && !outcome.needs_whole_drill(example) {
             let _ = writeln!(out, "  Repeat it with `{}`.", outcome.only_flags(example));
         }
     }

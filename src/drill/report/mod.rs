@@ -3,6 +3,7 @@
 
 mod badge;
 mod cases;
+mod data;
 pub(crate) mod html;
 mod json;
 pub(crate) mod limits;

@@ -1,13 +1,14 @@
 //! The last lines of a report: warnings, assumptions, and what was and was not tried.
 
 use super::limits::{assumptions, omissions};
-use crate::drill::findings::capitalized;
+use crate::drill::findings::{capitalized, data};
 use crate::drill::outcome::{CallName, DrillOutcome, network};
 use crate::drill::scenario::{Redelivery, ScenarioName};
+use crate::drill::target::TargetKind;
 use crate::drill::verdict::{Doubt, ScenarioResult, Verdict, judge_baseline, like_payments};
 use crate::drill::wording::{and, counted, distinct, in_quotes, times};
 use crate::duration;
-use crate::ledger::summary::Category;
+use crate::ledger::summary::{Category, Transport};
 use crate::terminal::printable;
 
 const GENERAL_LIMITS: &str = "What no drill tries is listed in the manual, docs/drills.md#limits.";
@@ -37,8 +38,8 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
         and(&outcome.failed_handshakes)
     );
     let others = "Others used this ackdrop at the same time. Their calls were left out.";
-    let has_run = !outcome.names.is_empty();
-    let has_repair = outcome.verdict() == Verdict::Duplicate;
+    let has_run = outcome.has_run();
+    let has_repair = outcome.verdict() == Verdict::Duplicate && outcome.duplicates().next().is_some();
     let when = |is_true: bool, text: &str| if is_true { text.to_owned() } else { String::new() };
     let all = [
         ("Repair", when(has_repair, &outcome.fix_command)),
@@ -69,6 +70,7 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
     let copy = outcome.target_summary.remarks.iter().cloned();
     let all = warnings
         .chain(idle_sweeper(outcome).map(|text| ("Sweeper", text)))
+        .chain(super::data::remarks(outcome))
         .chain(all)
         .chain(not_tried)
         .chain(last)
@@ -94,6 +96,8 @@ pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>
                 name.phrase() + &node.unwrap_or_default()
             })
         });
+        let differences = results().flat_map(|result| result.judgement.data.failures());
+        let repeated = repeated.chain(differences.map(|one| format!("the change to {}", data::name(&one.field))));
         (
             format!("If {wanted}, {runtime} repeats {}.", and(&distinct(repeated))),
             results().map(|result| result.name).collect(),
@@ -173,6 +177,8 @@ pub(super) fn extras(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>)>
 fn costs(outcome: &DrillOutcome) -> Vec<String> {
     let calls = 0..outcome.names.len();
     let paid = calls.filter(|call| outcome.baseline.main_effect(*call).change.category == Category::Cost);
+    let relayed = |call: &usize| outcome.baseline.calls[*call].request.summary.transport == Transport::Sql;
+    let paid = paid.filter(|call| outcome.baseline.data.is_none() || !relayed(call));
     distinct(paid.filter_map(|call| {
         let most = outcome
             .results
@@ -187,6 +193,10 @@ fn tried(outcome: &DrillOutcome) -> String {
     let (calls, done) = (outcome.names.len(), outcome.tried());
     let watched = match outcome.quiet {
         Some(quiet) => format!("Watched until no call had come for {}", duration::text(quiet)),
+        None if outcome.baseline.data.as_ref().is_some_and(|data| data.is_late) => {
+            "Watched until the data had stopped changing".to_owned()
+        }
+        None if outcome.target.kind == TargetKind::Url => "Watched until each response".to_owned(),
         None if outcome.target.is_hosted() => "Watched until all executions had ended".to_owned(),
         None => "Watched until its processes ended".to_owned(),
     };
@@ -203,6 +213,6 @@ fn tried(outcome: &DrillOutcome) -> String {
     format!(
         "{} on {}{plan}. {watched}.",
         counted(done, "scenario"),
-        counted(calls, "call")
+        outcome.subjects(calls)
     )
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::escaped;
 use super::html::{caveat, document, main, style};
-use super::json::verdict_name;
+use super::json::{has_duplicate, verdict_name};
 use super::limits;
 use super::summary::{sentence, unreviewed};
 use super::text::{headline, mark, wrapped};
@@ -26,6 +26,7 @@ pub(crate) fn summary(set: &DrillSet) -> String {
     };
     let parts = [
         (Verdict::Duplicate, "with a duplicate"),
+        (Verdict::Diverged, "with diverged data"),
         (Verdict::Inconclusive, "inconclusive"),
         (Verdict::Lost, "with lost work"),
         (Verdict::Accepted, "with only accepted duplicates"),
@@ -47,7 +48,7 @@ pub(crate) fn summary(set: &DrillSet) -> String {
 }
 
 /// Returns the line that stands below the headline of a set that passes, if a drill could not see a database.
-pub(crate) fn unwatched_database(set: &DrillSet) -> Option<&'static str> {
+pub(crate) fn unwatched_database(set: &DrillSet) -> Option<String> {
     let mut lines = set
         .drills()
         .iter()
@@ -118,7 +119,7 @@ pub(crate) fn json(set: &DrillSet) -> Value {
     };
     let mut shown = super::json(set.drills().first().map_or(&empty, |(_, worst)| worst));
     let accepted = set.accepted_names();
-    shown["verdict"] = verdict_name(set.verdict(), !accepted.is_empty()).into();
+    shown["verdict"] = verdict_name(set.verdict(), has_duplicate(&accepted)).into();
     shown["accepted"] = accepted.into();
     shown["sentence"] = summary(set).into();
     shown["workflows"] = set
@@ -143,7 +144,7 @@ pub(crate) fn html(set: &DrillSet) -> String {
         "<main data-verdict=\"{}\">\n<h1>{}</h1>\n{}<ul class=\"workflows\">\n",
         style(set.verdict()),
         escaped(&title),
-        caveat(unwatched_database(set))
+        caveat(unwatched_database(set).as_deref())
     );
     let mut reports = String::new();
     for (number, (subject, outcome)) in (1..).zip(set.drills()) {

@@ -1,8 +1,8 @@
 //! The sentences that all forms of the report share.
 
 use crate::drill::acceptance::{AcceptEntry, NOT_REVIEWED};
-use crate::drill::findings::Finding;
 use crate::drill::findings::accept::{entries_for, unreviewed_entries};
+use crate::drill::findings::{Finding, data};
 use crate::drill::observed::RunFailure;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::target::{NodeChange, Runtime};
@@ -60,9 +60,15 @@ fn verdict_sentence(outcome: &DrillOutcome) -> String {
     let event = &outcome.event;
     let [new, accepted] = [|one: &Duplicate| !one.is_accepted, |one: &Duplicate| one.is_accepted]
         .map(|is_wanted: fn(&Duplicate) -> bool| and(&too_often(outcome, is_wanted)));
+    let findings = data::findings(outcome);
+    let of_data = findings.iter().find(|finding| finding.verdict == outcome.verdict());
+    let of_data = of_data
+        .and_then(|finding| data::headline(outcome, finding))
+        .unwrap_or_default();
     let verdict = match outcome.verdict() {
-        Verdict::Duplicate => format!("One {event} can be {new}."),
-        Verdict::Inconclusive if outcome.names.is_empty() => "Inconclusive: the drill could not run.".to_owned(),
+        Verdict::Duplicate | Verdict::Diverged if new.is_empty() => of_data,
+        Verdict::Duplicate | Verdict::Diverged => format!("One {event} can be {new}. {of_data}").trim_end().to_owned(),
+        Verdict::Inconclusive if !outcome.has_run() => "Inconclusive: the drill could not run.".to_owned(),
         Verdict::Inconclusive if !outcome.blocked.is_empty() => format!(
             "Inconclusive: later {event}s no longer got through, which kept the drill from trying {}.",
             counted(outcome.blocked.len(), "scenario")
@@ -97,7 +103,7 @@ pub(super) fn entries_to_accept(outcome: &DrillOutcome, finding: &Finding) -> Ve
         max: entry.max.filter(|_| outcome.may_accept),
         ..entry
     });
-    let entries = entries.filter(|_| finding.verdict == Verdict::Duplicate);
+    let entries = entries.filter(|_| finding.verdict.is_failure());
     entries.map(|entry| entry.to_string()).collect()
 }
 
@@ -136,8 +142,13 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
         let accepted = if one.is_accepted { " (accepted)" } else { "" };
         format!("{} {}{accepted}", outcome.name_of(result, one).done, times(one.count))
     }));
+    let differences = judgement
+        .data
+        .failures()
+        .map(|one| one.summary() + if one.is_accepted { " (accepted)" } else { "" });
+    let duplicates = [duplicates, differences.collect()].concat();
     let words = match (&judgement.doubt, judgement.loss) {
-        _ if matches!(result.verdict(), Verdict::Duplicate | Verdict::Accepted) => return and(&duplicates),
+        _ if result.verdict().is_failure() || result.verdict() == Verdict::Accepted => return and(&duplicates),
         (Some(Doubt::NotFired), _) => "the fault never fired",
         (Some(Doubt::JobNotRetried), _) => "the job did not come back",
         (Some(Doubt::Disturbed(_)), _) => "disturbed",
@@ -151,13 +162,14 @@ pub(crate) fn note(outcome: &DrillOutcome, result: &ScenarioResult) -> String {
         (Some(Doubt::Replaced(_)), _) => "depends on a replaced node",
         (Some(Doubt::MarkIgnored(_)), _) => "the next tick repeats it",
         (Some(Doubt::OtherContent(_)), _) => "a retry or an alert",
+        (Some(Doubt::Data(_)), _) => "the data is unclear",
         (Some(Doubt::Stopped), _) => "stopped",
         (Some(Doubt::RepeatedNotice(_)), _) => "one decline, two equal messages",
         (Some(Doubt::Recalculated(_)), _) => "ends with another value",
         (Some(Doubt::RunFailed(RunFailure::Timeout(_))), _) => "did not end",
         (Some(Doubt::RunFailed(RunFailure::Worker(_))), _) => "the worker did not come back",
         (Some(_), _) => "depends on the service",
-        (None, Some(Loss::Silent)) => "lost unnoticed",
+        (None, Some(Loss::Silent | Loss::Data)) => "lost unnoticed",
         (None, Some(Loss::KeyMismatch(_))) => "every retry is rejected",
         (None, Some(Loss::ReusedKey(_))) => "two requests have one key",
         (None, Some(Loss::LaterEvents(_))) => "stops later events",

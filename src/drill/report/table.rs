@@ -1,7 +1,9 @@
 //! The table of a report: how often each call took effect at worst, under each kind of failure.
 
+use crate::drill::findings::data;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::{BASELINE, SCENARIOS, Scenario, ScenarioName};
+use crate::drill::verdict::data::Field;
 use crate::drill::verdict::{ScenarioResult, Verdict};
 use crate::drill::wording::{distinct, times};
 
@@ -50,6 +52,8 @@ impl Table {
     }
 }
 
+/// What a row about the application's data has in place of a call's number.
+pub(super) const DATA: &str = "db";
 /// The text of a cell without a result.
 const NOT_TRIED: &str = "-";
 /// The words for a call that rightly did not take effect.
@@ -61,7 +65,7 @@ pub(super) fn cell_text(cell: Option<&TableCell>) -> String {
         return NOT_TRIED.to_owned();
     };
     let sign = match cell.verdict {
-        Verdict::Duplicate => " ✗",
+        Verdict::Duplicate | Verdict::Diverged => " ✗",
         Verdict::Inconclusive => " ?",
         Verdict::Lost => " !",
         Verdict::Accepted => " ○",
@@ -77,6 +81,7 @@ impl TableCell {
     pub(super) fn words(&self) -> String {
         match (self.verdict, self.count) {
             (Verdict::Inconclusive, _) => "unclear".to_owned(),
+            (Verdict::Diverged, _) | (Verdict::Accepted, 1) => "differs".to_owned(),
             (Verdict::Lost, 0) => "lost".to_owned(),
             // The call itself took effect, but the job cannot end, or later ones cannot begin.
             (Verdict::Lost, _) => "stuck".to_owned(),
@@ -90,6 +95,7 @@ impl TableCell {
     pub(super) fn detail(&self) -> String {
         let verdict = match self.verdict {
             Verdict::Duplicate => "duplicate",
+            Verdict::Diverged => "diverged",
             Verdict::Accepted => "accepted",
             Verdict::Review => "a person takes over",
             Verdict::Safe if self.count > 1 => "harmless",
@@ -103,7 +109,7 @@ impl TableCell {
     /// Returns its `mark` in the JSON report.
     pub(super) fn mark(&self) -> &'static str {
         match self.verdict {
-            Verdict::Duplicate => "✗",
+            Verdict::Duplicate | Verdict::Diverged => "✗",
             Verdict::Inconclusive => "?",
             Verdict::Lost => "lost",
             Verdict::Accepted => "○",
@@ -178,7 +184,10 @@ fn table_by(outcome: &DrillOutcome, column_of: fn(&Scenario) -> &'static str) ->
         })
     };
     Table {
-        rows: (0..outcome.names.len()).filter_map(row).collect(),
+        rows: (0..outcome.names.len())
+            .filter_map(row)
+            .chain(data_rows(outcome, &columns, column_of))
+            .collect(),
         columns,
     }
 }
@@ -215,4 +224,57 @@ fn cell(result: &ScenarioResult, call: usize, row: &[usize]) -> Option<TableCell
         scenario: result.name,
         other_call: result.name.call.filter(|failed| !row.contains(failed)),
     })
+}
+
+/// Returns a row for each table that the job changes, or that differs in a scenario.
+fn data_rows(outcome: &DrillOutcome, columns: &[String], column_of: fn(&Scenario) -> &'static str) -> Vec<Row> {
+    let compared = outcome.baseline.data.iter().flat_map(|data| data.compared());
+    let differences = outcome
+        .results
+        .iter()
+        .flat_map(|result| &result.judgement.data.differences);
+    let tables = distinct(
+        compared
+            .chain(differences.map(|one| &one.field))
+            .map(|field| field.table.clone()),
+    );
+    let results = || {
+        (outcome.results.iter()).filter(|one| {
+            one.untried().is_none() && !one.name.scenario.has_two_events() && one.name != ScenarioName::days_pass()
+        })
+    };
+    let rows = tables.iter().map(|table| {
+        let cells = columns.iter().map(|column| {
+            let own = results().filter(|result| column_of(result.name.last()) == column);
+            own.map(|result| data_cell(result, table))
+                .min_by_key(|cell| (cell.verdict, usize::MAX - cell.count))
+        });
+        Row {
+            number: DATA.to_owned(),
+            name: data::name(&Field::rows(table)),
+            cells: cells.collect(),
+        }
+    });
+    rows.collect()
+}
+
+fn data_cell(result: &ScenarioResult, table: &str) -> TableCell {
+    let mut differences = result.judgement.data.differences.iter();
+    let difference = differences.find(|one| one.field.table == table);
+    let excess = difference.and_then(|one| one.found.excess(&one.baseline, one.measure));
+    let count = excess.map_or(1, |excess| (excess.round() as usize).max(2));
+    let (verdict, count) = match difference.map(|one| (one.verdict, one.is_accepted)) {
+        Some((_, true)) => (Verdict::Accepted, count),
+        Some((Verdict::Lost, _)) if result.judgement.is_reported => (Verdict::Review, 0),
+        Some((Verdict::Lost, _)) => (Verdict::Lost, 0),
+        Some((verdict, _)) => (verdict, count),
+        None if result.verdict() == Verdict::Inconclusive => (Verdict::Inconclusive, 1),
+        None => (Verdict::Safe, 1),
+    };
+    TableCell {
+        count,
+        verdict,
+        scenario: result.name,
+        other_call: None,
+    }
 }

@@ -32,7 +32,7 @@ fn render(outcome: &DrillOutcome, color: bool, has_all_names: bool) -> String {
     let paint = |text: &str, code: &str| painted(text, code, color);
     let headline = |verdict: Verdict, text: &str| headline(verdict, text, color);
     let mut out = headline(outcome.verdict(), &sentence(outcome));
-    out.extend(unwatched_database(outcome).map(|line| format!("  {line}\n")));
+    out.extend(unwatched_database(outcome).map(|line| format!("  {}\n", wrapped(&line, 2))));
     let table = Some(table(outcome)).filter(|table| Layout::of(table).fits_names);
     let table = table.unwrap_or_else(|| narrow_table(outcome));
     if !table.columns.is_empty() && !table.rows.is_empty() {
@@ -62,7 +62,7 @@ fn render(outcome: &DrillOutcome, color: bool, has_all_names: bool) -> String {
         if let Some(flag) = &advice.assume {
             let _ = writeln!(out, "  If it is harmless: {}", command(flag, 21));
         }
-        if !outcome.names.is_empty() {
+        if outcome.has_run() {
             let _ = writeln!(out, "  Repeat: {}", command(&outcome.repeat(finding.scenarios[0]), 10));
         }
     }
@@ -102,7 +102,7 @@ pub(crate) fn headline(verdict: Verdict, text: &str, color: bool) -> String {
 /// Returns the sign of a verdict and its colour. Only a safe drill gets a tick.
 pub(crate) fn mark(verdict: Verdict) -> (&'static str, &'static str) {
     match verdict {
-        Verdict::Duplicate => ("✗", "1;31"),
+        Verdict::Duplicate | Verdict::Diverged => ("✗", "1;31"),
         Verdict::Inconclusive => ("?", "1;33"),
         Verdict::Lost => ("!", "1;33"),
         Verdict::Accepted => ("○", "33"),

@@ -4,6 +4,7 @@ mod crash;
 mod delivery;
 mod settle;
 mod sweep;
+mod watch;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,6 +14,7 @@ use futures_util::stream::FuturesUnordered;
 use tokio::time::Instant;
 
 use self::delivery::next_event;
+use self::watch::Watch;
 use super::clock;
 use super::faulting::FaultDriver;
 use super::playback::Playback;
@@ -57,6 +59,7 @@ fn run_setup(baseline: &Baseline, history: &History) -> RunSetup {
         _ => None,
     });
     match waiting_node {
+        _ if history.is_concurrent() && history.jobs() == 1 => RunSetup::Twice,
         _ if history.is_concurrent() => RunSetup::Concurrent,
         Some(node) if !history.redelivers_while_held() => RunSetup::ShortTimeout(node.name.clone()),
         _ => RunSetup::Plain,
@@ -120,6 +123,8 @@ pub(super) fn play<'s>(
             boundary: None,
             known_wait: None,
             notes: Vec::new(),
+            watch: None,
+            crashes: 0,
         };
         let result = execution.perform(&history.steps[played..], recovery.as_ref()).await;
         session.keep_rejections().await?;
@@ -159,6 +164,9 @@ struct Execution<'s> {
     known_wait: Option<(Instant, bool, Duration)>,
     /// What the target saw when it was last idle.
     notes: Vec<Note>,
+    watch: Option<Watch>,
+    /// How often the application has ended by itself.
+    crashes: usize,
 }
 
 impl Execution<'_> {
@@ -168,7 +176,9 @@ impl Execution<'_> {
             .target
             .begin(&self.run.id, run_setup(self.baseline, &self.run.history))
             .await?;
+        self.prepare().await?;
         self.begun = Instant::now();
+        self.deadline = self.begun + options.spec.timeout;
         for step in steps {
             match *step {
                 Step::Fault(fault) => self.faults.arm(fault, recovery, &self.run).await?,
@@ -176,6 +186,7 @@ impl Execution<'_> {
                 Step::Deliver { job, trigger } => self.deliver(job, trigger).await?,
                 Step::Redeliver { job, when } => self.redeliver(job, when).await?,
                 Step::Advance(time) => self.advance(time).await?,
+                Step::Restart => self.restart_app().await?,
                 Step::Sweep => self.sweep_and_tick().await?,
             }
             self.faults.end_outages();
@@ -207,6 +218,9 @@ impl Execution<'_> {
         record.fill(&mut self.run);
         match result {
             Ok(()) => {}
+            Err(Interruption::Failure(RunFailure::Worker(text))) => {
+                self.run.failure = Some(RunFailure::Worker(self.session.options.spec.without_password(&text)));
+            }
             Err(Interruption::Failure(failure)) => self.run.failure = Some(failure),
             Err(Interruption::Error(error)) => return Err(error),
         }

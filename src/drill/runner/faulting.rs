@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::injector::Injector;
-use super::recorder::Hold;
+use super::record::Hold;
 use super::rules::rejected_at_envelope;
 use super::session::Session;
 use crate::client::ClientError;

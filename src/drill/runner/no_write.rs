@@ -9,7 +9,7 @@ use crate::drill::wording::{and, distinct};
 use crate::ledger::summary::Transport;
 use crate::terminal::printable;
 
-const OWN_DATABASE: &str = "If it writes only to its own database, put a PostgreSQL relay in front of that (--relay): ackdrop sees no other database.";
+const OWN_DATABASE: &str = "If it writes only to its own database, let the drill watch that with --database URL.";
 
 /// Returns what ackdrop saw of the run, and the likely reasons why that was no write.
 pub(super) async fn explain(options: &DrillOptions, run: &Run) -> Result<String, ClientError> {
@@ -19,8 +19,13 @@ pub(super) async fn explain(options: &DrillOptions, run: &Run) -> Result<String,
         calls => format!("ackdrop saw only calls that changed nothing ({calls})"),
     };
     let remedies = remedies(options, run).await?.join("\n");
+    let data = if options.spec.watches_data() {
+        " Nothing changed in the watched data either."
+    } else {
+        ""
+    };
     Ok(format!(
-        "the workflow ran ({end}), but {seen}: no charge, no email, no other write.\n{remedies}"
+        "the workflow ran ({end}), but {seen}: no charge, no email, no other write.{data}\n{remedies}"
     ))
 }
 
@@ -32,6 +37,10 @@ fn calls(run: &Run) -> String {
 
 async fn remedies(options: &DrillOptions, run: &Run) -> Result<Vec<String>, ClientError> {
     let target = options.traits();
+    if options.spec.watches_data() {
+        let remedy = "Check that the event matches one of its users or orders, which --setup can add, and that the drill watches what it writes to.";
+        return Ok(vec![remedy.to_owned()]);
+    }
     if target.uses_database {
         return Ok(vec!["Its first run has used up the work in your database, which the drill does not refill. Drill it together with the workflow that adds the rows.".to_owned()]);
     }
@@ -46,6 +55,8 @@ async fn remedies(options: &DrillOptions, run: &Run) -> Result<Vec<String>, Clie
         remedies.push(format!(
             "It is connected. If the event must match one of its users or orders, name that in {place}."
         ));
+    } else if options.spec.app.is_some() {
+        remedies.push("Check that the event matches one of its users or orders, which --setup can add.".to_owned());
     } else if options.is_self_contained() {
         remedies.push("It must use the variables that it gets, such as HTTPS_PROXY and SMTP_HOST. For a command that only enqueues a job, start ackdrop and the worker first.".to_owned());
     } else {

@@ -18,6 +18,7 @@ use crate::drill::observed::{EndKind, Note, Request, Run, RunFailure};
 use crate::drill::options::DrillOptions;
 use crate::drill::outcome::model;
 use crate::drill::scenario::ScenarioName;
+use crate::drill::verdict::data::{DataBaseline, has_changed_data};
 use crate::drill::verdict::state::request_shape;
 use crate::drill::verdict::{Baseline, Doubt, Neighbours, disturbance, reused_key, unmodelled};
 use crate::ledger::summary::{Action, Category};
@@ -25,23 +26,31 @@ use crate::ledger::summary::{Action, Category};
 /// How long a call is held to see whether the trigger ends without it.
 const ASYNC_CHECK: Duration = Duration::from_secs(1);
 
+/// How long an application may take to log an event after its response.
+const LOG_TIME: Duration = Duration::from_millis(200);
+/// The number of runs without a fault on which the data must agree.
+pub(super) const PLAIN_RUNS: usize = 3;
+
 /// Runs the workflow until two runs agree, at most four times. Also returns a doubt that the runs raise.
 pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Baseline, Option<Doubt>), DrillError> {
     let options = session.options;
     session.recorder.lock().neighbours = None;
     let mut first = fault_free(session, &Baseline::default(), pace).await?;
-    let provisional = Baseline::new(first.clone(), &first, &options.spec.assume);
-    if provisional.calls.is_empty() {
+    let mut provisional = Baseline::new(first.clone(), &first, &options.spec.assume);
+    provisional.data = first_data(session, &first, pace).await?;
+    let has_only_data = provisional.calls.is_empty() && provisional.data.is_some();
+    if provisional.calls.is_empty() && !has_changed_data(&first) {
         return Err(explained(
             DrillError::Workflow(no_write::explain(options, &first).await?),
             &first,
         ));
     }
-    let assumptions = assumptions(options, &provisional);
+    let (assumptions, mut data) = (assumptions(options, &provisional), provisional.data.clone());
     let (mut retries, mut only_at_first) = (0..2, Vec::new());
     let (mut baseline, doubt) = loop {
         let begun = Instant::now();
         let mut second = fault_free(session, &provisional, pace).await?;
+        data.iter_mut().for_each(|data| data.add_plain_run(&second));
         session.recorder.lock().fill(&mut first);
         let neighbours = match options.is_private {
             true => Neighbours::default(),
@@ -58,7 +67,7 @@ pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
             let is_own = options.is_private || effect.request.mentions(&baseline.run.id);
             !options.traits().names_run || (is_own && effect.change.category < Category::Record)
         });
-        if second.writes() == 0
+        if (second.writes() == 0 && !(has_only_data && has_changed_data(&second)))
             || (is_known && doubt.is_none() && retries.start == 1 && !is_flaky(session, &baseline, pace).await?)
         {
             return Err(explained(DrillError::KnownEvent(knows_its_event(options)), &second));
@@ -72,17 +81,56 @@ pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
         only_at_first.extend(dropped.map(|(effect, _)| effect));
         first = second;
     };
-    if baseline.calls.is_empty() {
+    if baseline.calls.is_empty() && !has_only_data {
         return Err(DrillError::KnownEvent(knows_its_event(options)));
     }
+    while let Some(data) = data.as_mut().filter(|data| data.plain_runs() < PLAIN_RUNS) {
+        // The earlier runs have shown whether anything comes late.
+        let pace = Pace {
+            is_patient: false,
+            ..pace
+        };
+        data.add_plain_run(&fault_free(session, &provisional, pace).await?);
+    }
+    baseline.data = data;
     baseline.note_first_event(only_at_first);
     session.argument_trials().complete(&mut baseline);
     model::check_baseline(options, &baseline).map_err(|error| explained(error, &baseline.run))?;
     complete_baseline(options, &mut baseline);
-    if !baseline.is_async && !options.is_self_contained() && !options.traits().is_hosted() {
+    let may_hide_queue = !(options.is_self_contained() || options.traits().is_hosted() || baseline.calls.is_empty());
+    if !baseline.is_async && may_hide_queue {
         baseline.is_async = ends_early(session, &baseline, pace).await?;
     }
     Ok((baseline, doubt.map(Doubt::Disturbed)))
+}
+
+/// Begins the baseline of the application's data. An event that no job is about shows which tables are logs.
+async fn first_data(session: &Session<'_>, first: &Run, pace: Pace) -> Result<Option<DataBaseline>, DrillError> {
+    let (options, job) = (session.options, session.job(&first.id));
+    let Some(watcher) = &session.watcher else {
+        return Ok(None);
+    };
+    let mut watcher = watcher.lock().await;
+    let (tables, named) = watcher.tables();
+    let mut data = DataBaseline::new(first, pace.quiet, tables, named, &options.spec.assume);
+    data.has_setup = options.spec.setup.is_some();
+    let changes = options.traits().runtime.iter().flat_map(|runtime| &runtime.changes);
+    data.replaced_guard = changes
+        .filter(|change| change.may_be_guard)
+        .map(|change| change.text.clone())
+        .next();
+    session.recorder.set_aside(None).await?;
+    if let Some(marks) = options.target.deliver_unrelated(&job).await {
+        let wait = if data.is_late {
+            pace.quiet
+        } else {
+            pace.quiet.min(LOG_TIME)
+        };
+        options.stop.run_until_cancelled(sleep(wait)).await;
+        data.note_unrelated_event(watcher.read(options, &job, true).await?, &marks, first);
+    }
+    session.recorder.count_again().await?;
+    Ok(Some(data))
 }
 
 /// Adds to a baseline what the settings and the target say about it.
@@ -141,6 +189,7 @@ pub(crate) fn assumptions(options: &DrillOptions, baseline: &Baseline) -> Vec<As
             });
         }
     }
+    of_nodes.extend(baseline.left_to_snapshots(options.spec.watch.is_empty() && options.spec.database.is_some()));
     of_nodes.sort_by_cached_key(ToString::to_string);
     of_nodes.dedup();
     [options.spec.assume.clone(), of_nodes].concat()

@@ -1,6 +1,8 @@
 //! All runs of a drill: the baseline, the scenarios side by side, and each finding once more alone.
 
+mod closing;
 mod confirm;
+mod data;
 mod extended;
 mod queue;
 
@@ -8,7 +10,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
-use tokio::time::{Instant, sleep_until};
 
 use super::executor::execute;
 use super::playback::Playback;
@@ -29,6 +30,8 @@ use crate::terminal::printable_lines;
 
 /// How often a race inside one node is repeated. One round in a hundred has no duplicate.
 const MORE_RACES: usize = 3;
+/// How often an event arrives twice at once if the data is watched. No call may be there to keep the two in step.
+pub(crate) const DATA_RACES: usize = 5;
 /// About how long a hosted target takes to start again.
 const RESTART: Duration = Duration::from_secs(8);
 
@@ -81,6 +84,8 @@ pub(crate) async fn run(
         error = session.recorder.follow(stream) => Err(error.into()),
         ended = scheduler.drill(&mut outcome) => ended,
     };
+    session.worker.kill().await;
+    let ended = ended.map_err(|error| error.map_text(|text| options.spec.without_password(text)));
     let rejections = session.rejections().await;
     outcome.direct = DirectConnections::of(options, outcome.baseline.is_async);
     outcome.others = session.recorder.lock().others();
@@ -94,8 +99,8 @@ pub(crate) async fn run(
             outcome.failed_handshakes = rejections.failed_handshakes(1);
             final_doubt(options, &outcome, &rejections).or(closing_doubt)
         }
-        (Err(error), _) if outcome.verdict() == Verdict::Duplicate => Some(Doubt::Aborted(error.to_string())),
-        (_, Err(error)) if outcome.verdict() == Verdict::Duplicate => Some(Doubt::Aborted(error.to_string())),
+        (Err(error), _) if outcome.verdict().is_failure() => Some(Doubt::Aborted(error.to_string())),
+        (_, Err(error)) if outcome.verdict().is_failure() => Some(Doubt::Aborted(error.to_string())),
         (Ok(()), Err(error)) => return Err(error.into()),
         (Err(error), rejections) => {
             let error = rejections.unwrap_or_default().explain(error);
@@ -161,6 +166,7 @@ impl Scheduler<'_> {
     /// Runs the drill. If it fails, `outcome` has what it has seen so far.
     async fn drill(&mut self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
         let options = self.session.options;
+        self.session.start_app().await?;
         let (mut baseline_pace, mut earlier) = (self.pace, DrillOutcome::default());
         loop {
             self.tell(DrillStep::Baseline);
@@ -182,7 +188,7 @@ impl Scheduler<'_> {
             *outcome = DrillOutcome::new(options, Arc::new(baseline), plan.scenarios, plan.omitted);
             outcome.take_over_duplicates(std::mem::take(&mut earlier));
             outcome.doubt = self.failed_handshake().await?.or(doubt);
-            outcome.quiet = self.session.may_call_late().then_some(self.pace.quiet);
+            outcome.quiet = self.may_call_late(&outcome.baseline).then_some(self.pace.quiet);
             self.deliver_first_event(outcome).await?;
             self.run_pending(outcome, self.jobs(outcome)).await?;
             if !self.has_grown(&outcome.baseline) || options.stop.is_cancelled() {
@@ -218,7 +224,9 @@ impl Scheduler<'_> {
     fn jobs(&self, outcome: &DrillOutcome) -> usize {
         let options = self.session.options;
         let share_something = options.sweep.is_some() || options.spec.redeliver_after.is_some() || outcome.shares_state;
-        if outcome.baseline.is_marked && !share_something && !options.traits().is_hosted() {
+        // The changes of two jobs cannot be told apart, and one job's setup could meet another's fault.
+        let has_own_time = options.spec.watches_data() || options.spec.setup.is_some();
+        if outcome.baseline.is_marked && !share_something && !has_own_time && !options.traits().is_hosted() {
             options.spec.jobs
         } else {
             1
@@ -251,25 +259,27 @@ impl Scheduler<'_> {
 
     /// Repeats a race that had no duplicate, if aligned executions still lose it now and then.
     async fn race_again(&mut self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
-        if !self.session.options.traits().races_inside_node {
-            return Ok(());
-        }
-        for _ in 0..MORE_RACES {
+        let rounds = match self.session.options.traits().races_inside_node {
+            _ if outcome.baseline.data.is_some() => DATA_RACES - 1,
+            true => MORE_RACES,
+            false => 0,
+        };
+        for _ in 0..rounds {
             let race = outcome
                 .results
                 .iter()
                 .find(|result| result.name.scenario.redelivery == Redelivery::Concurrent);
             // An accepted duplicate of one call must not end the search for that of another.
             let is_open = |race: &&ScenarioResult| {
-                let is_acceptable = race.verdict() == Verdict::Duplicate && outcome.may_accept;
+                let is_acceptable = race.verdict().is_failure() && outcome.may_accept;
                 (race.verdict() > Verdict::Inconclusive || is_acceptable) && !self.is_aborted
             };
             let Some(race) = race.filter(is_open) else {
                 break;
             };
-            let known = race.judgement.duplicates.len();
+            let known = race.judgement.failures();
             let again = self.run_alone(outcome, race.name).await?;
-            if let Some(again) = again.filter(|again| again.judgement.duplicates.len() > known) {
+            if let Some(again) = again.filter(|again| again.judgement.failures() > known) {
                 self.record(outcome, again);
             }
         }
@@ -291,7 +301,7 @@ impl Scheduler<'_> {
                 let result = self.run_alone(outcome, name).await?;
                 outcome
                     .warnings
-                    .extend(result.filter(|result| result.verdict() == Verdict::Duplicate));
+                    .extend(result.filter(|result| result.verdict().is_failure()));
             }
         }
         Ok(())
@@ -317,57 +327,6 @@ impl Scheduler<'_> {
         outcome.add(result);
     }
 
-    /// Runs one more event without a fault. It must get through, and the workflow may send with it what is left in an outbox.
-    async fn send_next_event(&self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
-        let has_left_nothing = self.session.resets() && !outcome.baseline.is_marked;
-        if self.is_aborted || has_left_nothing {
-            return Ok(());
-        }
-        let mut doubts = outcome.results.iter().map(|result| &result.judgement.doubt);
-        if outcome.baseline.has_named_sweeper && doubts.any(|doubt| *doubt == Some(Doubt::JobNotRetried)) {
-            // Its sweeps are the last ones, so the failed jobs get time to become due.
-            self.wait_until_quiet().await;
-        }
-        let mut closing = self.run_alone(outcome, ScenarioName::BASELINE).await?;
-        if closing
-            .as_ref()
-            .is_some_and(|closing| closing.run.final_error().is_some())
-        {
-            // A sender would try again after an error, and a lock may have expired by then.
-            self.wait_until_quiet().await;
-            outcome.closing_runs.extend(closing);
-            closing = self.run_alone(outcome, ScenarioName::BASELINE).await?;
-        }
-        outcome.closing_runs.extend(closing);
-        if outcome.blocked_call().is_some() {
-            return self.wait_for_late_calls(outcome).await;
-        }
-        outcome.judge_again(|run| self.session.recorder.lock().fill(run));
-        Ok(())
-    }
-
-    /// Waits until no run has had a call for the quiet time, and judges all runs with what came.
-    async fn wait_for_late_calls(&self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
-        if self.session.may_call_late() {
-            self.wait_until_quiet().await;
-        }
-        self.session.recorder.catch_up().await?;
-        outcome.judge_again(|run| self.session.recorder.lock().fill(run));
-        Ok(())
-    }
-
-    async fn wait_until_quiet(&self) {
-        let Session { options, recorder, .. } = self.session;
-        let limit = Instant::now() + options.spec.timeout;
-        while !options.stop.is_cancelled() {
-            let end = limit.min(recorder.lock().last_call() + self.pace.quiet);
-            if end <= Instant::now() {
-                break;
-            }
-            options.stop.run_until_cancelled(sleep_until(end)).await;
-        }
-    }
-
     fn estimate(&self, outcome: &DrillOutcome, jobs: usize) -> Duration {
         let times = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         let waiting = outcome
@@ -375,8 +334,9 @@ impl Scheduler<'_> {
             .iter()
             .filter(|name| name.scenario.fault.waits())
             .count();
-        let runs = (outcome.baseline.run.took * 2 + Duration::from_millis(300))
-            * times(outcome.pending.len().div_ceil(jobs.min(2)));
+        // A scenario about data has several rounds, a pause or a restart.
+        let overhead = Duration::from_millis(if outcome.baseline.data.is_some() { 1500 } else { 300 });
+        let runs = (outcome.baseline.run.took * 2 + overhead) * times(outcome.pending.len().div_ceil(jobs.min(2)));
         if self.session.options.traits().is_hosted() {
             let kills = outcome
                 .pending

@@ -1,5 +1,6 @@
 //! What all runs of a drill share.
 
+use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -9,10 +10,13 @@ use super::argument_trials::ArgumentTrials;
 use super::recorder::Recorder;
 use super::rejections::Rejections;
 use super::rules::InstalledRules;
+use super::watcher::Watcher;
 use crate::client::{ClientError, ModelSession, ToolArguments};
+use crate::drill::error::DrillError;
 use crate::drill::observed::Run;
 use crate::drill::options::DrillOptions;
-use crate::drill::target::{ProcessTree, StartedWorker};
+use crate::drill::target::worker::is_listening;
+use crate::drill::target::{Job, ProcessTree, StartedWorker};
 
 /// A drill that is under way.
 #[derive(Debug)]
@@ -22,6 +26,12 @@ pub(crate) struct Session<'o> {
     pub(crate) model: ModelSession,
     pub(crate) rules: InstalledRules,
     pub(crate) worker: StartedWorker,
+    /// None if the application's data is not watched.
+    pub(super) watcher: Option<tokio::sync::Mutex<Watcher>>,
+    /// The jobs that have had their setup, by number.
+    jobs: Mutex<HashMap<String, Job>>,
+    /// How long the calls that a setup causes go on after its end.
+    setup_lag: Mutex<Duration>,
     /// The revision of the server's journal when the drill began.
     pub(crate) first_revision: u64,
     /// The latest run without a fault, if it ended with an error.
@@ -60,8 +70,12 @@ impl Pace {
 
 impl<'o> Session<'o> {
     /// Begins a drill. The returned stream must be passed to the recorder.
-    pub(crate) async fn open(options: &'o DrillOptions) -> Result<(Self, Incoming), ClientError> {
+    pub(crate) async fn open(options: &'o DrillOptions) -> Result<(Self, Incoming), DrillError> {
         let (client, spec) = (&options.client, &options.spec);
+        let watcher = match spec.watches_data() {
+            true => Some(Watcher::open(options).await?.into()),
+            false => None,
+        };
         let earlier_rejections = Rejections::read(options).await?;
         let (recorder, stream) = Recorder::open(client, !options.is_private).await?;
         let model = ModelSession::open(client, options.is_private, !spec.no_model_retry, &spec.model_tool).await?;
@@ -74,6 +88,9 @@ impl<'o> Session<'o> {
             model,
             rules: InstalledRules::default(),
             worker: StartedWorker::default(),
+            watcher,
+            jobs: Mutex::default(),
+            setup_lag: Mutex::default(),
             argument_trials: Mutex::default(),
             disregarded_rejections: Mutex::new(if options.traits().resets {
                 Rejections::default()
@@ -84,6 +101,68 @@ impl<'o> Session<'o> {
             leftovers: Mutex::default(),
         };
         Ok((session, stream))
+    }
+
+    /// Starts the application of `--app` for the first time. What it does meanwhile belongs to no job.
+    pub(super) async fn start_app(&self) -> Result<(), DrillError> {
+        let options = self.options;
+        if options.spec.app.is_none() {
+            return Ok(());
+        }
+        // That other process would get the events, and may reach real services.
+        if let Some(address @ (host, port)) = &options.traits().address
+            && is_listening(address).await
+        {
+            let text = format!(
+                "something listens at {host}:{port} already. Stop it, so that --app can start the application there"
+            );
+            return Err(DrillError::Workflow(text));
+        }
+        let started = options.stop.run_until_cancelled(self.start_worker()).await;
+        let started = started.ok_or(DrillError::Stopped)?;
+        started.map_err(|why| DrillError::Workflow(format!("the application did not start. {why}")))
+    }
+
+    /// Ends what is left of an earlier start, and starts the application or the worker.
+    pub(super) async fn start_worker(&self) -> Result<(), String> {
+        let options = self.options;
+        let worker = options.worker.as_ref().and_then(|worker| worker.start.as_ref());
+        let app = options.spec.app.as_ref().map(|command| ("--app", command));
+        self.worker.kill().await;
+        if let Some((flag, command)) = app.or(worker.map(|command| ("--worker-start", command))) {
+            self.worker
+                .start(flag, command, &options.worker_env, options.firewall.as_ref())?;
+        }
+        match options
+            .traits()
+            .address
+            .as_ref()
+            .filter(|_| app.is_some() || self.watcher.is_some())
+        {
+            Some(address) => self.worker.wait_for_port(address, options.spec.timeout).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Runs the command of `--setup` for a job.
+    pub(super) async fn set_up(&self, id: &str) -> Result<(), DrillError> {
+        if let Some(command) = &self.options.spec.setup {
+            let output = self.options.output_of("--setup", command, &Job::new(id)).await?;
+            lock(&self.jobs).insert(id.to_owned(), Job::new(id).with_setup(&output));
+        }
+        Ok(())
+    }
+
+    pub(super) fn job(&self, id: &str) -> Job {
+        lock(&self.jobs).get(id).cloned().unwrap_or_else(|| Job::new(id))
+    }
+
+    pub(super) fn setup_lag(&self) -> Duration {
+        *lock(&self.setup_lag)
+    }
+
+    pub(super) fn set_setup_lag(&self, lag: Duration) {
+        *lock(&self.setup_lag) = lag;
     }
 
     /// Remembers a run without a fault if it has failed, and forgets an earlier one.
@@ -143,7 +222,7 @@ impl<'o> Session<'o> {
     /// Returns whether anything can call between two runs.
     pub(crate) fn may_call_late(&self) -> bool {
         let leftovers = lock(&self.leftovers);
-        !(self.options.is_self_contained() || (self.options.traits().is_hosted() && self.options.worker.is_none()))
+        !(self.options.is_self_contained() || (self.options.traits().is_hosted() && !self.options.has_worker()))
             || leftovers.iter().any(ProcessTree::is_running)
     }
 }

@@ -24,6 +24,8 @@ pub(crate) enum Step {
     Redeliver { job: usize, when: When },
     /// Advances the clock of the mocks, so that providers do their later work.
     Advance(Duration),
+    /// Kills the application of `--app` while it is idle, and starts it again.
+    Restart,
     /// The sweeper runs, a late commit lands, and the schedule fires again.
     Sweep,
 }
@@ -91,7 +93,7 @@ impl Step {
         match self {
             Self::Fault(Fault { job, .. }) | Self::Start { job } => Some(job),
             Self::Deliver { job, .. } | Self::Redeliver { job, .. } => Some(job),
-            Self::Advance(_) | Self::Sweep => None,
+            Self::Advance(_) | Self::Restart | Self::Sweep => None,
         }
     }
 }
@@ -134,6 +136,10 @@ impl History {
     /// Returns whether two deliveries begin at the same moment.
     pub(crate) fn is_concurrent(&self) -> bool {
         self.steps.iter().any(|step| matches!(step, Step::Start { .. }))
+    }
+
+    pub(crate) fn restarts(&self) -> bool {
+        self.steps.contains(&Step::Restart)
     }
 
     pub(crate) fn redelivers_while_held(&self) -> bool {
@@ -180,6 +186,7 @@ impl fmt::Display for Step {
             Self::Deliver { trigger, .. } => write!(f, "deliver job {job} by {trigger:?}"),
             Self::Redeliver { when, .. } => write!(f, "redeliver job {job} {when:?}"),
             Self::Advance(time) => write!(f, "advance {}", duration::text(time)),
+            Self::Restart => f.write_str("restart"),
             Self::Sweep => f.write_str("sweep"),
         }
     }

@@ -140,6 +140,10 @@ impl Scenario {
         self.steps.contains(&Step::deliver(1))
     }
 
+    pub(crate) fn restarts(&self) -> bool {
+        self.steps.contains(&Step::Restart)
+    }
+
     pub(crate) fn lets_days_pass(&self) -> bool {
         self.steps.contains(&Step::Advance(LATER_WORK))
     }

@@ -67,6 +67,8 @@ pub(crate) static SCENARIOS: &[Scenario] = {
             &[align(0), align(1), Step::Start { job: 0 }, Step::deliver(1), AGAIN_AFTER_ERROR, again(1, When::AfterError)]).extended(),
         row("redelivered-last", "event again", Event, "the {event} arrives again after other {event}s",
             &[DELIVER, Step::deliver(1), AGAIN_AT_ONCE]).variant_of("redelivered-later"),
+        row("restarted", "event again", Event, "the {event} arrives again after a restart",
+            &[DELIVER, Step::Restart, AGAIN_AT_ONCE]).variant_of("redelivered-later"),
         row("read-fails", "read fails", Read, "{call} gets a 503 on every try",
             &[fault(0, Place::Read(0), BeforeCommit, FailRead), DELIVER, AGAIN_AT_ONCE]).extended(),
         row("declined", "refused", Call(Payment), "{call} is declined",
@@ -137,7 +139,7 @@ const fn row(
                 When::WhileHeld => scenario.redelivery = Redelivery::WhileHeld,
                 When::AfterError | When::AfterFault { .. } => {}
             },
-            Step::Deliver { .. } | Step::Advance(_) | Step::Sweep => {}
+            Step::Deliver { .. } | Step::Advance(_) | Step::Restart | Step::Sweep => {}
         }
         rest = earlier;
     }

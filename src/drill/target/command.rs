@@ -6,9 +6,9 @@ use std::sync::Arc;
 use futures_util::FutureExt as _;
 
 use super::traits::{TargetKind, TargetTraits, has_live_key};
-use super::{Started, Target, process};
-use crate::drill::observed::TryReason;
-use crate::drill::shell::command_without_secrets;
+use super::{Job, Started, Syntax, Target, process};
+use crate::drill::observed::{EndKind, TriggerEnd, TryReason};
+use crate::drill::shell::{SCRIPT_FLAGS, command_without_secrets};
 use crate::firewall::Firewall;
 
 #[derive(Debug)]
@@ -42,15 +42,31 @@ impl Target for CommandTarget {
         &self.traits
     }
 
-    fn start(&self, run_id: &str, _: TryReason) -> Started<'_> {
-        let words: Vec<String> = self.words.iter().map(|word| word.replace("{run}", run_id)).collect();
-        let (leader, tree) = match process::spawn(&words, &self.env, self.firewall.as_ref()) {
+    fn start(&self, job: &Job, _: TryReason) -> Started<'_> {
+        let flags = [""].into_iter().chain(self.words.iter().map(String::as_str));
+        let syntax = |flag| {
+            if SCRIPT_FLAGS.contains(&flag) {
+                Syntax::Shell
+            } else {
+                Syntax::Plain
+            }
+        };
+        let words = self
+            .words
+            .iter()
+            .zip(flags)
+            .map(|(word, flag)| job.fill(word, syntax(flag)));
+        let words = words.collect::<Result<Vec<_>, _>>();
+        let (leader, tree) = match words
+            .map_err(|why| TriggerEnd::new(EndKind::NotStarted, why))
+            .and_then(|words| process::spawn(&words, &self.env, self.firewall.as_ref()))
+        {
             Ok(spawned) => spawned,
             Err(end) => return Started::without_processes(std::future::ready(end)),
         };
         // The number alone would not do: another server hands out the same ones.
         let server = self.env.get("ACKDROP_URL").and_then(|url| url.split('/').nth(2));
-        let hints = server.map(|server| vec![server.to_owned(), run_id.to_owned()]);
+        let hints = server.map(|server| vec![server.to_owned(), job.id.clone()]);
         Started {
             end: leader.wait().boxed(),
             processes: Some(tree.with_hints(hints.unwrap_or_default())),
@@ -81,7 +97,7 @@ mod tests {
 
     async fn run(words: &[&str], run_id: &str) -> TriggerEnd {
         let target = command(words);
-        let started = target.start(run_id, TryReason::First);
+        let started = target.start(&super::Job::new(run_id), TryReason::First);
         started.end.await
     }
 

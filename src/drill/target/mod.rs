@@ -1,7 +1,9 @@
 //! What is drilled. A URL and a command implement [`Target`] here, and a workflow file in `n8n::drill`.
 
 mod command;
-mod process;
+mod job;
+mod job_command;
+pub(crate) mod process;
 mod traits;
 mod triggered;
 mod url;
@@ -14,10 +16,12 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 
 pub(crate) use self::command::CommandTarget;
+pub(crate) use self::job::{Job, Syntax};
+pub(crate) use self::job_command::JobCommand;
 pub(crate) use self::process::ProcessTree;
 pub(crate) use self::traits::{NodeChange, Runtime, TargetKind, TargetTraits};
 pub(crate) use self::triggered::TriggeredEvent;
-pub(crate) use self::url::{EventRequest, UrlTarget};
+pub(crate) use self::url::{EventRequest, UrlTarget, without_placeholders};
 pub(crate) use self::worker::{StartedWorker, WorkerCommands};
 use super::error::DrillError;
 use super::observed::{CallOrigin, NodeAdvice, Note, Repeat, Request, TriggerEnd, TryReason};
@@ -28,8 +32,13 @@ pub(crate) trait Target: Debug + Send + Sync {
     /// Returns what is known about it before the first run.
     fn traits(&self) -> &TargetTraits;
 
-    /// Starts it once, with the number of an event in place of `{run}`. One run may have several events.
-    fn start(&self, run_id: &str, reason: TryReason) -> Started<'_>;
+    /// Starts it once, with the values of a job in place of `{run}` and `{setup.NAME}`. One run may have several jobs.
+    fn start(&self, job: &Job, reason: TryReason) -> Started<'_>;
+
+    /// Delivers an event that no job is about, if it can make one. Returns the event's id and its type.
+    fn deliver_unrelated<'t>(&'t self, _job: &'t Job) -> BoxFuture<'t, Option<[String; 2]>> {
+        ready(None).boxed()
+    }
 
     /// Sets up a run, before its first start.
     fn begin<'t>(&'t self, _run_id: &'t str, _setup: RunSetup) -> BoxFuture<'t, Result<(), DrillError>> {
@@ -84,12 +93,14 @@ impl<'t> Started<'t> {
     }
 }
 
-/// What a scenario needs of a hosted target.
+/// What a scenario needs of its target.
 #[derive(Clone, Debug)]
 pub(crate) enum RunSetup {
     Plain,
     /// Two starts keep pace with each other, also at steps that the server does not see.
     Concurrent,
+    /// The same for two starts of one job.
+    Twice,
     /// The node of this name gives up soon.
     ShortTimeout(String),
 }

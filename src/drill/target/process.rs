@@ -13,10 +13,14 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use crate::drill::observed::{EndKind, TriggerEnd};
+use crate::duration;
 use crate::firewall::Firewall;
+use crate::ledger::secrets;
 
 /// The number of bytes that are kept of a command's last output.
 const TAIL: usize = 4_000;
+/// The most bytes of an output that is read as a value.
+const MAX_OUTPUT: usize = 16 << 20;
 /// The number of lines that are shown of each output of a failed command.
 const SHOWN_LINES: usize = 12;
 /// How many processes may start while one scan lasts.
@@ -50,6 +54,16 @@ pub(crate) fn spawn(
     env: &BTreeMap<String, String>,
     firewall: Option<&Arc<Firewall>>,
 ) -> Result<(Leader, ProcessTree), TriggerEnd> {
+    spawn_keeping(words, env, firewall, TAIL)
+}
+
+/// Does the same, and keeps so many bytes of its standard output.
+fn spawn_keeping(
+    words: &[String],
+    env: &BTreeMap<String, String>,
+    firewall: Option<&Arc<Firewall>>,
+    bytes: usize,
+) -> Result<(Leader, ProcessTree), TriggerEnd> {
     static TREES: AtomicU64 = AtomicU64::new(0);
     let Some((program, arguments)) = words.split_first() else {
         return Err(TriggerEnd::new(EndKind::NotStarted, "there is no command"));
@@ -77,8 +91,8 @@ pub(crate) fn spawn(
         has_ended: AtomicBool::new(false),
     };
     let outputs = [
-        follow(child.stderr.take(), firewall),
-        follow(child.stdout.take(), firewall),
+        follow(child.stderr.take(), firewall, TAIL),
+        follow(child.stdout.take(), firewall, bytes),
     ];
     Ok((Leader { child, outputs }, tree))
 }
@@ -91,24 +105,76 @@ pub(crate) async fn execute(words: &[String]) -> TriggerEnd {
     }
 }
 
+/// Runs a script to its end, and returns its standard output. Whatever it leaves running is killed. Fails with what went wrong.
+pub(crate) async fn output(
+    script: &str,
+    env: &BTreeMap<String, String>,
+    firewall: Option<&Arc<Firewall>>,
+    limit: Duration,
+) -> Result<String, String> {
+    let (mut leader, tree) = spawn_keeping(&shell(script), env, firewall, MAX_OUTPUT).map_err(|end| end.text)?;
+    let Ok(status) = timeout(limit, leader.child.wait()).await else {
+        return Err(format!(
+            "it had not ended after {} (--timeout).{}",
+            duration::text(limit),
+            leader.last_output().shown()
+        ));
+    };
+    if !status.is_ok_and(|status| status.success()) {
+        return Err(leader.wait().await.text);
+    }
+    // The output ends only with the last process that has it open.
+    tree.kill();
+    let [_, (reader, kept)] = leader.outputs;
+    drop(timeout(limit, reader).await);
+    match &kept.lock().unwrap_or_else(PoisonError::into_inner)[..] {
+        bytes if bytes.len() == MAX_OUTPUT => Err(format!("it printed more than {} MiB", MAX_OUTPUT >> 20)),
+        bytes => Ok(String::from_utf8_lossy(bytes).into_owned()),
+    }
+}
+
+/// The last bytes that a command has printed, to standard error and to standard output.
+#[derive(Debug)]
+pub(crate) struct LastOutput([Arc<Mutex<Vec<u8>>>; 2]);
+
+impl LastOutput {
+    fn lines(&self) -> [Vec<String>; 2] {
+        self.0
+            .each_ref()
+            .map(|kept| last_lines(&kept.lock().unwrap_or_else(PoisonError::into_inner)))
+    }
+
+    /// Returns the last lines, to follow a sentence.
+    pub(crate) fn shown(&self) -> String {
+        let outputs = ["standard error", "standard output"].into_iter().zip(self.lines());
+        let outputs = outputs.filter(|(_, lines)| !lines.is_empty());
+        let shown = outputs.map(|(name, lines)| format!("\nThe end of its {name}:\n  {}", lines.join("\n  ")));
+        secrets::clean(&shown.collect::<String>()).into_owned()
+    }
+}
+
 /// Returns the words that make `sh` run a command.
 pub(crate) fn shell(command: &str) -> [String; 3] {
     ["sh", "-c", command].map(str::to_owned)
 }
 
 impl Leader {
+    pub(crate) fn last_output(&self) -> LastOutput {
+        LastOutput(self.outputs.each_ref().map(|(_, kept)| Arc::clone(kept)))
+    }
+
     pub(crate) async fn wait(mut self) -> TriggerEnd {
         let status = match self.child.wait().await {
             Ok(status) if status.success() => return TriggerEnd::new(EndKind::Success, "exit code 0"),
             Ok(status) => status,
             Err(error) => return TriggerEnd::new(EndKind::Error, error.to_string()),
         };
-        let mut outputs = Vec::new();
-        for (reader, kept) in self.outputs {
+        let output = self.last_output();
+        for (reader, _) in self.outputs {
             // A process that the command left behind may keep the pipe open.
             drop(timeout(Duration::from_millis(100), reader).await);
-            outputs.push(last_lines(&kept.lock().unwrap_or_else(PoisonError::into_inner)));
         }
+        let outputs = output.lines();
         let last = outputs
             .iter()
             .find_map(|lines| lines.last())
@@ -121,11 +187,7 @@ impl Leader {
         };
         // The last line is often only the end of a stack trace, and some languages print their errors to standard output.
         if outputs.concat().len() > 1 {
-            for (name, lines) in ["standard error", "standard output"].into_iter().zip(outputs) {
-                if !lines.is_empty() {
-                    text += &format!("\nThe end of its {name}:\n  {}", lines.join("\n  "));
-                }
-            }
+            text += &output.shown();
         }
         TriggerEnd::new(kind, text)
     }
@@ -133,6 +195,7 @@ impl Leader {
 
 /// Returns the last lines of an output that have words.
 fn last_lines(tail: &[u8]) -> Vec<String> {
+    let tail = &tail[tail.len().saturating_sub(TAIL)..];
     let text = String::from_utf8_lossy(tail);
     let mut lines: Vec<_> = text.lines().filter(|line| line.contains(char::is_alphabetic)).collect();
     // A full tail begins in the middle of a line, perhaps of a secret that can no longer be recognised.
@@ -144,6 +207,18 @@ fn last_lines(tail: &[u8]) -> Vec<String> {
 }
 
 impl ProcessTree {
+    /// Starts a shell that kills the tree's process group when its input closes. That happens even if this process is killed.
+    pub(crate) fn watchdog(&self) -> Option<Child> {
+        let script = format!("read -r _; kill -s KILL -- -{}", self.group?.as_raw_nonzero());
+        let mut command = Command::new("sh");
+        command.args(["-c", &script]).process_group(0).kill_on_drop(true);
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
+        command.spawn().ok()
+    }
+
     /// Also waits for processes that have left the group and dropped their variables, if they know all of these texts.
     pub(crate) fn with_hints(mut self, hints: Vec<String>) -> Self {
         self.hints = hints;
@@ -223,6 +298,7 @@ fn stat(process: &str) -> Option<ProcessStatus> {
 fn follow(
     pipe: Option<impl tokio::io::AsyncRead + Unpin + Send + 'static>,
     firewall: Option<&Arc<Firewall>>,
+    bytes: usize,
 ) -> OutputTail {
     let firewall = firewall.cloned();
     let tail = Arc::<Mutex<Vec<u8>>>::default();
@@ -241,7 +317,7 @@ fn follow(
             show(unread.drain(..whole).as_slice());
             let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
             kept.extend_from_slice(&buffer[..read]);
-            let surplus = kept.len().saturating_sub(TAIL);
+            let surplus = kept.len().saturating_sub(bytes);
             kept.drain(..surplus);
         }
         show(&unread);

@@ -40,7 +40,9 @@ pub(crate) struct TargetTraits {
     pub(crate) arguments: String,
     /// The flags and values that name it as a sweeper.
     pub(crate) sweeper_flags: Vec<(&'static str, String)>,
-    /// Whether `{run}` is somewhere in its event.
+    /// The host and the port of its URL.
+    pub(crate) address: Option<(String, u16)>,
+    /// Whether `{run}` or a value of the setup is somewhere in its event.
     pub(crate) names_run: bool,
     /// What people call one event, such as `order`.
     pub(crate) event_name: String,
@@ -115,7 +117,7 @@ impl TargetTraits {
         Self {
             kind,
             arguments,
-            names_run: event.iter().any(|text| text.contains("{run}")),
+            names_run: event.iter().any(|text| super::job::names_job(text)),
             event_name: event_name(event),
             live_key: event.iter().any(|text| has_live_key(text)).then(|| place.to_owned()),
             reports_errors: true,

@@ -1,12 +1,20 @@
 //! A workflow that runs by itself and gets its event as a request.
 
+use std::collections::HashMap;
+use std::future::ready;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
 use http::Method;
 use http::header::CONTENT_TYPE;
 use serde_json::Value;
+use tokio::sync::Barrier;
 
 use super::traits::{TargetKind, TargetTraits};
-use super::{Started, Target, TriggeredEvent};
+use super::{Job, RunSetup, Started, Syntax, Target, TriggeredEvent};
 use crate::deliver::{DeliveryTarget, HttpSender, OutgoingRequest, SendErrorKind, SignatureScheme, SigningSecret};
+use crate::drill::error::DrillError;
 use crate::drill::observed::{EndKind, TriggerEnd, TryReason};
 use crate::drill::shell::{header_argument, quoted_without_secrets};
 
@@ -27,6 +35,8 @@ pub(crate) struct UrlTarget {
     traits: TargetTraits,
     /// What makes the body, if the request's own only has the fields for that.
     triggered: Option<TriggeredEvent>,
+    /// For each job whose event is to arrive twice at once, the barrier for the last bytes of both.
+    barriers: Mutex<HashMap<String, Arc<Barrier>>>,
 }
 
 impl UrlTarget {
@@ -35,6 +45,8 @@ impl UrlTarget {
         event.extend(request.headers.iter().map(|(_, value)| value.as_str()));
         event.push(&request.url);
         let mut traits = TargetTraits::new(TargetKind::Url, request.arguments(), &event);
+        let target = DeliveryTarget::parse(&without_placeholders(&request.url));
+        traits.address = target.ok().map(|target| (target.host().to_owned(), target.port()));
         traits.likely_field = request.likely_field();
         traits.hint_if_rejected = Some(match request.sign {
             Some(_) => {
@@ -53,6 +65,7 @@ impl UrlTarget {
             sender,
             traits,
             triggered: None,
+            barriers: Mutex::default(),
         }
     }
 
@@ -60,6 +73,8 @@ impl UrlTarget {
     pub(crate) fn with_triggered_event(mut self, event: TriggeredEvent) -> Self {
         self.traits.arguments = format!("{} {}", self.traits.arguments, event.flag);
         self.traits.names_run = true;
+        // A field of its metadata says whom it is about, and not what arrives.
+        "event".clone_into(&mut self.traits.event_name);
         let fields: Value = serde_json::from_str(&self.request.body.replace("{run}", "0")).unwrap_or_default();
         let customer = fields["customer"].as_str();
         self.traits.shares_customer = customer.is_some_and(|id| self.request.body.contains(&format!("\"{id}\"")));
@@ -73,33 +88,69 @@ impl Target for UrlTarget {
         &self.traits
     }
 
-    fn start(&self, run_id: &str, _: TryReason) -> Started<'_> {
-        let run_id = run_id.to_owned();
+    fn start(&self, job: &Job, reason: TryReason) -> Started<'_> {
+        let barriers = self.barriers.lock().unwrap_or_else(PoisonError::into_inner);
+        let barrier = barriers.get(&job.id).filter(|_| reason == TryReason::First).cloned();
+        let job = job.clone();
         Started::without_processes(async move {
-            let body = match &self.triggered {
-                Some(event) => event.body(&run_id).await,
-                None => Ok(self.request.body.replace("{run}", &run_id)),
+            let syntax = if self.request.body.trim_start().starts_with(['{', '[']) {
+                Syntax::Json
+            } else {
+                Syntax::Url
             };
-            match body.and_then(|body| self.request.for_run(&run_id, &body)) {
-                Ok((target, request)) => send(&self.sender, &target, &request).await,
+            let body = match &self.triggered {
+                Some(event) => event.body(&job).await,
+                None => job.fill(&self.request.body, syntax),
+            };
+            match body.and_then(|body| self.request.for_job(&job, &body)) {
+                Ok((target, request)) => send(&self.sender, &target, &request, barrier).await,
                 Err(why) => TriggerEnd::new(EndKind::NotStarted, why),
             }
         })
     }
+
+    fn begin<'t>(&'t self, run_id: &'t str, setup: RunSetup) -> BoxFuture<'t, Result<(), DrillError>> {
+        if matches!(setup, RunSetup::Twice) {
+            let mut barriers = self.barriers.lock().unwrap_or_else(PoisonError::into_inner);
+            barriers.insert(run_id.to_owned(), Arc::new(Barrier::new(2)));
+        }
+        ready(Ok(())).boxed()
+    }
+
+    fn deliver_unrelated<'t>(&'t self, job: &'t Job) -> BoxFuture<'t, Option<[String; 2]>> {
+        let delivery = async move {
+            let event = self.triggered.as_ref()?.unrelated(job).await?;
+            let (target, request) = self.request.for_job(job, &format!("{event:#}")).ok()?;
+            // The handler may reject it. What counts is whether it records it.
+            send(&self.sender, &target, &request, None).await;
+            Some([event["id"].as_str()?.to_owned(), event["type"].as_str()?.to_owned()])
+        };
+        delivery.boxed()
+    }
+}
+
+/// Returns a URL with some value for each placeholder, to check its form.
+pub(crate) fn without_placeholders(url: &str) -> String {
+    let mut parts = url.split("{setup.");
+    let start = parts.next().unwrap_or_default().to_owned();
+    let url = parts.fold(start, |url, part| {
+        url + "1" + part.split_once('}').map_or(part, |(_, rest)| rest)
+    });
+    url.replace("{run}", "1")
 }
 
 impl EventRequest {
-    fn for_run(&self, run_id: &str, body: &str) -> Result<(DeliveryTarget, OutgoingRequest), String> {
+    fn for_job(&self, job: &Job, body: &str) -> Result<(DeliveryTarget, OutgoingRequest), String> {
         let mut request = OutgoingRequest::post(body.to_owned());
         request.method = self.method.clone();
         for (name, value) in &self.headers {
-            let value = value.replace("{run}", run_id);
+            let value = job.fill(value, Syntax::Plain)?;
             request.header(name, &value).map_err(|error| error.to_string())?;
         }
         if let Some(secret) = &self.sign {
             // A redelivered event keeps its id, and gets a new timestamp.
             let id = request.header_str("webhook-id");
-            let id = id.map_or_else(|| format!("msg_{run_id}"), str::to_owned);
+            let id = id.map_or_else(|| format!("msg_{}", job.id), str::to_owned);
             let now = time::OffsetDateTime::now_utc().unix_timestamp();
             for (name, value) in secret.headers(&id, now, &request.body) {
                 request.headers.remove(name);
@@ -112,7 +163,7 @@ impl EventRequest {
         } else if !body.is_empty() {
             request.default_header(CONTENT_TYPE, "application/x-www-form-urlencoded");
         }
-        let target = DeliveryTarget::parse(&self.url.replace("{run}", run_id));
+        let target = DeliveryTarget::parse(&job.fill(&self.url, Syntax::Url)?);
         Ok((target.map_err(|error| format!("the URL {error}"))?, request))
     }
 
@@ -142,8 +193,13 @@ impl EventRequest {
     }
 }
 
-async fn send(sender: &HttpSender, target: &DeliveryTarget, request: &OutgoingRequest) -> TriggerEnd {
-    match sender.request(target, request).await {
+async fn send(
+    sender: &HttpSender,
+    target: &DeliveryTarget,
+    request: &OutgoingRequest,
+    barrier: Option<Arc<Barrier>>,
+) -> TriggerEnd {
+    match sender.request_with(target, request, barrier).await {
         Ok((status, body)) => {
             let text = String::from_utf8_lossy(&body);
             let text = format!(

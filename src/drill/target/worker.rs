@@ -1,15 +1,24 @@
-//! The user's worker: killed in the middle of a job, and started again.
+//! The user's worker or application: started, killed in the middle of a job, and started again.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use futures_util::FutureExt as _;
+use tokio::net::TcpStream;
+use tokio::process::Child;
 use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::process;
-use super::process::ProcessTree;
+use super::process::{LastOutput, ProcessTree};
 use crate::drill::observed::{EndKind, TriggerEnd};
+use crate::duration;
 use crate::firewall::Firewall;
+
+const POLL: Duration = Duration::from_millis(25);
+/// How long a connection to the application, or the end of its killed processes, may take.
+const PATIENCE: Duration = Duration::from_secs(3);
 
 /// The commands that kill the workflow's own process and start it again, for `sh`.
 #[derive(Clone, Debug)]
@@ -22,7 +31,18 @@ pub struct WorkerCommands {
 
 /// The worker as far as the drill has started it. It ends with the drill.
 #[derive(Debug, Default)]
-pub(crate) struct StartedWorker(Mutex<Option<(JoinHandle<TriggerEnd>, ProcessTree)>>);
+pub(crate) struct StartedWorker(Mutex<Option<Process>>);
+
+#[derive(Debug)]
+struct Process {
+    /// The flag that has its command.
+    flag: &'static str,
+    end: JoinHandle<TriggerEnd>,
+    tree: ProcessTree,
+    output: LastOutput,
+    /// Stops an application if the drill cannot, as when its terminal is closed.
+    _watchdog: Option<Child>,
+}
 
 impl WorkerCommands {
     /// Runs the command that kills the worker, outside the firewall, so that it can use `sudo`. Fails with what went wrong.
@@ -36,42 +56,93 @@ impl WorkerCommands {
 }
 
 impl StartedWorker {
-    /// Ends what is left of an earlier start, and starts the worker with ackdrop's variables.
+    fn lock(&self) -> MutexGuard<'_, Option<Process>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Starts the command of a flag with ackdrop's variables.
     pub(crate) fn start(
         &self,
-        commands: &WorkerCommands,
+        flag: &'static str,
+        command: &str,
         env: &BTreeMap<String, String>,
         firewall: Option<&Arc<Firewall>>,
     ) -> Result<(), String> {
-        let mut started = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        *started = None;
-        if let Some(start) = &commands.start {
-            let (leader, tree) = process::spawn(&process::shell(start), env, firewall).map_err(|end| failure(&end))?;
-            *started = Some((tokio::spawn(leader.wait()), tree));
-        }
+        let (leader, tree) =
+            process::spawn(&process::shell(command), env, firewall).map_err(|end| failure(flag, &end))?;
+        let (output, end) = (leader.last_output(), tokio::spawn(leader.wait()));
+        *self.lock() = Some(Process {
+            _watchdog: (flag == "--app").then(|| tree.watchdog()).flatten(),
+            flag,
+            end,
+            tree,
+            output,
+        });
         Ok(())
     }
 
-    /// Fails if the command that started the worker has ended with an error. One that succeeds may have left the worker to a daemon.
+    /// Kills all that the command has started, and waits until that is gone.
+    pub(crate) async fn kill(&self) {
+        let (started, begun) = (self.lock().take(), Instant::now());
+        let Some(Process { tree, .. }) = started else { return };
+        tree.kill();
+        while tree.is_running() && begun.elapsed() < PATIENCE {
+            sleep(POLL / 5).await;
+        }
+    }
+
+    /// Fails if the command has ended with an error. One that succeeds may have left the worker to a daemon.
     pub(crate) fn check(&self) -> Result<(), String> {
-        let mut started = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some((waiting, _)) = started.as_mut().filter(|(waiting, _)| waiting.is_finished()) else {
+        let mut started = self.lock();
+        let Some(process) = started.as_mut().filter(|process| process.end.is_finished()) else {
             return Ok(());
         };
-        match waiting.now_or_never() {
+        match (&mut process.end).now_or_never() {
             Some(Ok(end)) if end.kind != EndKind::Success => {
+                let why = failure(process.flag, &end);
                 *started = None;
-                Err(failure(&end))
+                Err(why)
             }
             Some(_) => {
-                *waiting = tokio::spawn(std::future::pending());
+                process.end = tokio::spawn(std::future::ready(TriggerEnd::new(EndKind::Success, "")));
                 Ok(())
             }
             None => Ok(()),
         }
     }
+
+    /// Waits until something accepts connections at an address.
+    pub(crate) async fn wait_for_port(&self, address: &(String, u16), limit: Duration) -> Result<(), String> {
+        let (begun, (host, port)) = (Instant::now(), address);
+        while !is_listening(address).await {
+            let has_ended = (self.lock().as_ref())
+                .is_some_and(|one| one.flag == "--app" && one.end.is_finished() && !one.tree.is_running());
+            self.check()?;
+            if has_ended || begun.elapsed() >= limit {
+                let output = self.lock().as_ref().map(|process| process.output.shown());
+                let when = if has_ended {
+                    "after the command has ended".to_owned()
+                } else {
+                    format!("after {} (--timeout)", duration::text(limit))
+                };
+                return Err(format!(
+                    "Nothing listens at {host}:{port} {when}.{}",
+                    output.unwrap_or_default()
+                ));
+            }
+            sleep(POLL).await;
+        }
+        Ok(())
+    }
 }
 
-fn failure(end: &TriggerEnd) -> String {
-    format!("The command of --worker-start ended: {}.", end.text)
+pub(crate) async fn is_listening((host, port): &(String, u16)) -> bool {
+    matches!(
+        timeout(PATIENCE, TcpStream::connect((host.as_str(), *port))).await,
+        Ok(Ok(_))
+    )
+}
+
+fn failure(flag: &str, end: &TriggerEnd) -> String {
+    format!("The command of {flag} ended: {}.", end.text)
 }

@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::argument_choice::ArgumentChoice;
+use super::data::DataBaseline;
 use super::pattern_index::{PatternIndex, pair};
 use super::signature::{Signature, TargetPattern, masked, without_run};
 use super::state;
 use super::state::{Effect, KEY_FIELD, request_signature};
-use crate::drill::assumption::Assumption;
+use crate::drill::assumption::{Assumed, Assumption};
 use crate::drill::observed::{CallOrigin, Note, Request, Run, TryReason};
 use crate::ledger::Outcome;
-use crate::ledger::summary::Transport;
+use crate::ledger::summary::{Action, Transport};
 
 /// The calls and effects that one event asks for.
 #[derive(Clone, Debug, Default)]
@@ -50,6 +51,8 @@ pub(crate) struct Baseline {
     /// Whether every call shows its run.
     pub(crate) is_marked: bool,
     pub(crate) assumptions: Vec<Assumption>,
+    /// What it does to the application's own data, if that is watched.
+    pub(crate) data: Option<DataBaseline>,
     /// The arguments that its model makes up, if the drill has chosen them.
     pub(crate) argument_choice: Option<ArgumentChoice>,
 }
@@ -256,6 +259,28 @@ impl Baseline {
         for (call, group) in self.calls.iter_mut().zip(groups) {
             call.group = group;
         }
+    }
+
+    /// Returns whether a run without a fault has been seen.
+    pub(crate) fn is_known(&self) -> bool {
+        !self.calls.is_empty() || self.data.is_some()
+    }
+
+    /// Declares the statements behind a relay repeatable whose tables are watched, so that the snapshots alone judge them.
+    pub(crate) fn left_to_snapshots(&self, watches_all: bool) -> Vec<Assumption> {
+        let effects = self.expected.iter().map(|expected| &expected.effect);
+        let watched = effects.filter(|effect| {
+            let table = effect.change.target.trim_start_matches("public.");
+            let is_watched = self.data.as_ref().is_some_and(|data| data.watches_table(table));
+            // The relay cannot see which tables a function writes to.
+            effect.request.summary.transport == Transport::Sql
+                && (is_watched || (watches_all && effect.change.action == Action::Unknown))
+        });
+        let patterns = watched.map(|effect| format!("SQL {}", effect.change.target));
+        Vec::from_iter(patterns.map(|pattern| Assumption {
+            kind: Assumed::Repeatable,
+            pattern,
+        }))
     }
 
     pub(crate) fn main_effect(&self, call: usize) -> &Effect {

@@ -85,6 +85,11 @@ pub(crate) fn judge_baseline(baseline: &Baseline, others: &[&Run]) -> Judgement 
         .or(varies)
         .or(unmodelled)
         .or(unmatched);
+    let data = baseline
+        .data
+        .as_ref()
+        .and_then(|data| data.doubt(!baseline.calls.is_empty()));
+    judgement.doubt = judgement.doubt.take().or(data.map(Doubt::Data));
     judgement
 }
 

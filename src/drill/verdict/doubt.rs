@@ -1,6 +1,7 @@
 //! The reasons why a run proves nothing.
 
 use super::baseline::Baseline;
+use super::data::DataDoubt;
 use super::state::Effect;
 use super::unmodelled::UnmodelledCall;
 use crate::drill::observed::{Company, EndKind, FaultState, Request, Run, RunFailure, TryReason};
@@ -44,6 +45,7 @@ pub(crate) enum Doubt {
     MarkIgnored(String),
     /// These calls would have bypassed ackdrop.
     Blocked(Vec<BlockedCall>),
+    Data(DataDoubt),
     /// The drill was stopped while it still watched or confirmed.
     Stopped,
     /// The TLS handshakes for this address failed, so its calls never arrived.

@@ -45,6 +45,17 @@ fn part(run: &Run, job: usize, is_own: impl Fn(&Request) -> bool) -> Run {
     (part.id, part.more_ids) = (run.job_id(job).to_owned(), Vec::new());
     part.requests.retain(|request| is_own(request));
     part.faults.retain(|log| log.fault.job == job);
+    part.data
+        .changes
+        .retain(|change| run.tries.get(change.try_index).is_none_or(|one| one.job == job));
+    for change in &mut part.data.changes {
+        change.try_index = run
+            .tries
+            .iter()
+            .take(change.try_index)
+            .filter(|one| one.job == job)
+            .count();
+    }
     part.tries.retain(|one| one.job == job);
     part.tries.iter_mut().for_each(|one| one.job = 0);
     part

@@ -2,19 +2,21 @@
 //!
 //! `state` folds a run's requests into what exists at its end, and `compare` holds that against the `baseline`, by the likeness that
 //! `signature` and `content` define. `jobs` does so for each job. `failed_read` and `extras` add what only a failure can show. `doubt`,
-//! `failed_job`, `recalculation` and `unmodelled` find the reasons why a run proves nothing.
+//! `failed_job`, `recalculation` and `unmodelled` find the reasons why a run proves nothing. `data` compares the application's own data.
 
 mod argument_choice;
 mod baseline;
 mod baseline_verdict;
 mod compare;
 mod content;
+pub(crate) mod data;
 mod doubt;
 mod extras;
 mod failed_job;
 mod failed_read;
 mod first_event;
 mod jobs;
+mod judgement;
 mod neighbours;
 mod pattern_index;
 mod recalculation;
@@ -35,6 +37,7 @@ pub(crate) use self::doubt::{Doubt, disturbance};
 use self::failed_job::Sequel;
 pub(crate) use self::failed_job::{Backlog, backlog, has_failed_again};
 pub(crate) use self::jobs::judge;
+pub(crate) use self::judgement::{Duplicate, Judgement, Loss, Verdict};
 pub(crate) use self::neighbours::Neighbours;
 pub(crate) use self::pattern_index::pair;
 use self::recalculation::recalculated_call;
@@ -43,113 +46,10 @@ pub(crate) use self::scenario_result::{Blockage, ScenarioResult};
 pub(crate) use self::signature::{RUN, Signature, masked, without_run};
 pub(crate) use self::state::{Effect, KEY_FIELD};
 pub(crate) use self::unmodelled::{OpenCalls, UnmodelledCall};
-use super::acceptance::Occurrence;
 use super::observed::{Note, Request, Run, TryReason};
 use super::scenario::{Injection, Place};
 use crate::ledger::Outcome;
 use crate::ledger::summary::{Action, Category};
-
-/// The verdict on a run or a drill. The first that applies to any run is that of the drill.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Verdict {
-    Duplicate,
-    Inconclusive,
-    Lost,
-    /// A duplicate that the user accepts.
-    Accepted,
-    /// Safe, because the job was handed to a person.
-    Review,
-    Safe,
-}
-
-impl Verdict {
-    /// Returns its name in JSON.
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Duplicate | Self::Accepted => "duplicate",
-            Self::Inconclusive => "inconclusive",
-            Self::Lost => "lost",
-            Self::Review | Self::Safe => "safe",
-        }
-    }
-}
-
-/// A verdict with its evidence.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Judgement {
-    /// How often each call of the baseline took effect.
-    pub(crate) counts: Vec<usize>,
-    pub(crate) duplicates: Vec<Duplicate>,
-    /// The repeats that are only a doubt: a guard might have prevented them, or the real service might not mind them.
-    pub(crate) possible_duplicates: Vec<Duplicate>,
-    /// The calls that left a further payment page open. Nobody has paid twice, so that is only a warning.
-    pub(crate) unpaid_repeats: Vec<usize>,
-    pub(crate) doubt: Option<Doubt>,
-    pub(crate) loss: Option<Loss>,
-    /// The calls that never took effect.
-    pub(crate) missing: Vec<usize>,
-    /// The effects that the baseline lacks.
-    pub(crate) extras: Vec<Effect>,
-    /// Whether a person was told, by an alert or a final error.
-    pub(crate) is_reported: bool,
-    /// Whether the verdict takes for granted that the failed call is not retried later.
-    pub(crate) assumes_no_retry: bool,
-}
-
-/// Something that exists too often.
-#[derive(Clone, Debug)]
-pub(crate) struct Duplicate {
-    /// The call of the baseline that makes it, if one does.
-    pub(crate) call: Option<usize>,
-    pub(crate) first: Effect,
-    pub(crate) repeat: Effect,
-    pub(crate) count: usize,
-    /// All its copies in their order, if there are more than two.
-    pub(crate) copies: Vec<Effect>,
-    /// What the user would have to accept, one for each cause and payment. It is filled in when the drill has ended.
-    pub(crate) occurrences: Vec<Occurrence>,
-    pub(crate) is_accepted: bool,
-}
-
-impl Duplicate {
-    pub(crate) fn new(call: Option<usize>, first: &Effect, repeat: &Effect, count: usize) -> Self {
-        Self {
-            call,
-            first: first.clone(),
-            repeat: repeat.clone(),
-            count,
-            copies: Vec::new(),
-            occurrences: Vec::new(),
-            is_accepted: false,
-        }
-    }
-}
-
-/// Why work was lost.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Loss {
-    /// The last try reported success.
-    Silent,
-    /// The provider rejects every retry of this call, because its key was used with other parameters.
-    KeyMismatch(usize),
-    /// After this run, later events no longer made this call.
-    LaterEvents(usize),
-    /// Even without a fault, another request has the key of this call, and so takes no effect.
-    ReusedKey(usize),
-}
-
-impl Judgement {
-    pub(crate) fn verdict(&self) -> Verdict {
-        match self {
-            _ if self.duplicates.iter().any(|one| !one.is_accepted) => Verdict::Duplicate,
-            Self { doubt: Some(_), .. } => Verdict::Inconclusive,
-            Self { loss: Some(_), .. } => Verdict::Lost,
-            _ if !self.duplicates.is_empty() => Verdict::Accepted,
-            Self { is_reported: true, .. } => Verdict::Review,
-            _ => Verdict::Safe,
-        }
-    }
-}
 
 /// Returns the count that says more: the higher one of a repeat, or else the lower one.
 fn worse_count(one: usize, other: usize) -> usize {
@@ -184,8 +84,16 @@ fn judge_job(baseline: &Baseline, run: &Run) -> Judgement {
     if run.has_fault(Injection::Decline) {
         judgement.add_repeated_notices(baseline);
     }
+    // The changes of jobs that run side by side cannot be told apart.
+    if let Some(data) = baseline
+        .data
+        .as_ref()
+        .filter(|_| (1..run.history.jobs()).all(|job| !run.history.tests(job)))
+    {
+        judgement.data = data::compare(data, run);
+    }
     judgement.find_loss(baseline, run);
-    let is_silent = judgement.loss == Some(Loss::Silent);
+    let is_silent = matches!(judgement.loss, Some(Loss::Silent | Loss::Data));
     let may_go_on = sequel == Sequel::Unknown || (is_silent && may_finish_later(baseline, run));
     let unfinished = doubt::of_faults(run)
         .or(may_go_on.then_some(Doubt::JobNotRetried))
@@ -195,18 +103,32 @@ fn judge_job(baseline: &Baseline, run: &Run) -> Judgement {
     let doubts = [
         // The workflow is not the one that runs in production.
         judgement.set_aside_replaced(baseline, run),
+        judgement.replaced_for_data(baseline),
         // Something else than the history has happened.
         doubt::of_run(run),
         // A step has not happened, or not yet. If a mock has misled the workflow, that is the likelier cause.
         unfinished.map(|doubt| unmodelled.clone().unwrap_or(doubt)),
         // Something was repeated, and only the user knows whether that does harm.
         judgement.doubt.take(),
+        judgement.data.doubt.clone().map(Doubt::Data),
         doubt::unknown_extra(baseline, &judgement.extras, failed_call, is_silent),
         recalculated_call(baseline, run).map(Doubt::Recalculated),
         // The real service might have led the workflow another way.
         unmodelled,
     ];
     judgement.doubt = doubts.into_iter().flatten().next();
+    match judgement.doubt {
+        // What was replaced or misunderstood may have been the guard.
+        Some(Doubt::Replaced(_) | Doubt::Unmodelled(_)) => judgement.data.differences.clear(),
+        // A run that went wrong may end in any state, but it has no reason to do more.
+        Some(Doubt::RunFailed(_) | Doubt::Disturbed(_) | Doubt::NotFired | Doubt::JobNotRetried) => {
+            judgement
+                .data
+                .differences
+                .retain(|one| one.verdict == Verdict::Duplicate);
+        }
+        _ => {}
+    }
     judgement
 }
 
@@ -214,7 +136,9 @@ fn judge_job(baseline: &Baseline, run: &Run) -> Judgement {
 fn may_finish_later(baseline: &Baseline, run: &Run) -> bool {
     let mut faults = run.history.faults();
     let is_plain = faults.all(|one| matches!(one.place, Place::Call(_) | Place::EveryCall) && !one.kind.is_refusal());
-    (baseline.is_async || baseline.has_named_sweeper) && !(is_plain && run.faults.len() <= 1 && run.history.jobs() == 1)
+    let is_late = baseline.data.as_ref().is_some_and(|data| data.is_late);
+    (baseline.is_async || baseline.has_named_sweeper || is_late)
+        && !(is_plain && run.faults.len() <= 1 && run.history.jobs() == 1)
 }
 
 impl Judgement {
@@ -246,7 +170,8 @@ impl Judgement {
     fn find_loss(&mut self, baseline: &Baseline, run: &Run) {
         let is_alerted = (self.extras.iter()).any(|extra| extra.change.category == Category::Message);
         // An error in response to a needless redelivery is no news about the job.
-        let is_done_before = run.has_try(TryReason::AfterSuccess) && self.missing.is_empty();
+        let is_done_before =
+            run.has_try(TryReason::AfterSuccess) && self.missing.is_empty() && !self.data.has(Verdict::Lost);
         self.is_reported = is_alerted
             || run.has(Note::SweeperAlerted)
             || (run.has(Note::DetachedFailure) && !baseline.run.has(Note::DetachedFailure))
@@ -258,7 +183,9 @@ impl Judgement {
         self.loss = match rejected_call(baseline, run) {
             // No retry can ever succeed, so it does not help that a person was told.
             Some(call) if !self.missing.is_empty() || (has_failed && !is_done_before) => Some(Loss::KeyMismatch(call)),
-            _ => (!self.missing.is_empty() && !self.is_reported).then_some(Loss::Silent),
+            _ if self.is_reported => None,
+            _ if !self.missing.is_empty() => Some(Loss::Silent),
+            _ => self.data.has(Verdict::Lost).then_some(Loss::Data),
         };
     }
 
@@ -280,6 +207,15 @@ impl Judgement {
         let guarded = (self.duplicates).extract_if(.., |one| replaced_guard(baseline, run, one).is_some());
         self.possible_duplicates.extend(guarded);
         Some(Doubt::Replaced(format!("{change}.")))
+    }
+
+    fn replaced_for_data(&self, baseline: &Baseline) -> Option<Doubt> {
+        let change = self
+            .data
+            .failures()
+            .next()
+            .and(baseline.data.as_ref()?.replaced_guard.as_ref());
+        change.map(|change| Doubt::Replaced(format!("{change}.")))
     }
 
     /// Turns into a doubt each duplicate that a real service's response might have prevented, and a clean result that it might have spoiled.

@@ -32,8 +32,8 @@ pub(crate) struct ScenarioResult {
 /// A judgement with all that it follows from. A drill looks at each run many times, and few of them have changed by then.
 #[derive(Debug)]
 pub(crate) struct CachedJudgement {
-    /// The number of the baseline's run.
-    baseline: String,
+    /// The number of the baseline's run, and how many runs its data is from.
+    baseline: (String, usize),
     run: Run,
     judgement: Judgement,
 }
@@ -96,11 +96,15 @@ impl ScenarioResult {
 
     /// Sets the judgement to what the run shows by itself.
     fn judge_run(&mut self, baseline: &Baseline) {
+        let version = (
+            baseline.run.id.clone(),
+            baseline.data.as_ref().map_or(0, |data| data.plain_runs()),
+        );
         self.cache
-            .take_if(|cache| (&cache.baseline, &cache.run) != (&baseline.run.id, &self.run));
+            .take_if(|cache| cache.baseline != version || cache.run != self.run);
         let cache = self.cache.get_or_insert_with(|| {
             Arc::new(CachedJudgement {
-                baseline: baseline.run.id.clone(),
+                baseline: version,
                 run: self.run.clone(),
                 judgement: judge(baseline, &self.run),
             })

@@ -130,7 +130,10 @@ impl WorkflowSet {
     fn write_count(&self, trigger: &Place) -> usize {
         let sweepers = self.sweepers(trigger);
         let nodes = sweepers.iter().chain([trigger]).flat_map(|start| self.behind(start));
-        nodes.filter(|(_, node)| self.writes(node)).count()
+        let may_write_data = |at: usize, node: &Node| self.watches_data && self.may_write_unseen(at, node);
+        nodes
+            .filter(|(at, node)| self.writes(node) || may_write_data(*at, node))
+            .count()
     }
 
     fn runs_as(&self, role: &str, other: usize) -> NoCase {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use crate::drill::target::JobCommand;
 use crate::n8n::model::{Change, GivenWorkflow, Graph, Node, NodeTypes, TriggerKind, is_moved_tool, only_keeps_claims};
 
 /// A node of one of the workflows: the position of that workflow, and the node's name.
@@ -21,6 +22,10 @@ pub(crate) struct WorkflowSet {
     pub(crate) servers: BTreeSet<String>,
     /// The event for a sweeper.
     pub(crate) sweep_event: Option<Value>,
+    /// Whether the drill compares the user's own data, so that a write need not go to a mock.
+    pub(crate) watches_data: bool,
+    /// The command of `--setup`. Without it, a run before the drill might not find its user or order.
+    pub(crate) job_setup: Option<JobCommand>,
 }
 
 /// The trigger that a node calls.

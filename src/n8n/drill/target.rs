@@ -8,7 +8,7 @@ use futures_util::future::BoxFuture;
 use super::workflow::Workflow;
 use crate::drill::error::DrillError;
 use crate::drill::observed::{CallOrigin, EndKind, NodeAdvice, Note, Repeat, Request, TriggerEnd, TryReason};
-use crate::drill::target::{NodeChange, RunSetup, Runtime, Started, Target, TargetSummary, TargetTraits};
+use crate::drill::target::{Job, NodeChange, RunSetup, Runtime, Started, Target, TargetSummary, TargetTraits};
 use crate::n8n::N8nError;
 use crate::n8n::model::Change;
 use crate::n8n::prepare::Variant;
@@ -47,10 +47,10 @@ impl Target for WorkflowTarget {
         &self.traits
     }
 
-    fn start(&self, run_id: &str, reason: TryReason) -> Started<'_> {
-        let event = run_id.to_owned();
+    fn start(&self, job: &Job, reason: TryReason) -> Started<'_> {
+        let job = job.clone();
         Started::without_processes(async move {
-            match self.workflow.start(&event, reason).await {
+            match self.workflow.start(&job, reason).await {
                 Ok((end, status)) => end.into_trigger_end(status),
                 // A failure of n8n itself is none of the workflow's.
                 Err(error) => TriggerEnd::new(EndKind::NotStarted, error.to_string()),
@@ -61,7 +61,7 @@ impl Target for WorkflowTarget {
     fn begin<'t>(&'t self, run_id: &'t str, setup: RunSetup) -> BoxFuture<'t, Result<(), DrillError>> {
         let variant = match setup {
             RunSetup::Plain => Variant::Plain,
-            RunSetup::Concurrent => self.workflow.analysis.aligned(),
+            RunSetup::Concurrent | RunSetup::Twice => self.workflow.analysis.aligned(),
             RunSetup::ShortTimeout(node) => Variant::ShortTimeout(node),
         };
         for_drill(async move { self.workflow.begin(run_id, &variant).await })

@@ -12,6 +12,7 @@ use super::analysis::WorkflowAnalysis;
 use crate::client::SuiteClient;
 use crate::drill::observed::Note;
 use crate::drill::observed::{EndKind, NodeRole, TriggerEnd, TryReason};
+use crate::drill::target::Job;
 use crate::n8n::N8nError;
 use crate::n8n::analysis::{Case, NoCase, WorkflowSet};
 use crate::n8n::model::{Change, GivenWorkflow, RUN_NUMBER, TriggerKind, WorkflowSource};
@@ -115,11 +116,14 @@ impl Workflow {
             n8n: &n8n,
             server: &server,
             source,
+            job_setup: workflows.job_setup.as_ref(),
             deployment: &mut deployment,
         };
-        let usual_status = match setup.reach_writes(&mut bundle, case).await? {
+        let end = setup.reach_writes(&mut bundle, case).await?;
+        bundle.check_data_writes(workflows, source).map_err(failed)?;
+        let usual_status = match end {
             Ok(status) => status,
-            Err(_) if !bundle.has_writes() => return Ok(None),
+            Err(_) if !bundle.has_writes() && !bundle.watches_data => return Ok(None),
             Err(why) => return Err(failed(with_tried_changes(why, &bundle))),
         };
         // The setup has added the stubs.
@@ -142,7 +146,7 @@ impl Workflow {
     pub async fn run(&self, run_id: &str) -> RunEnd {
         let run = async {
             self.begin(run_id, &Variant::Plain).await?;
-            let (end, _) = self.start(run_id, TryReason::First).await?;
+            let (end, _) = self.start(&Job::new(run_id), TryReason::First).await?;
             self.watch()?.settle(self.timeout).await?;
             self.idle().await.map(|_| end)
         };
@@ -198,7 +202,7 @@ impl Workflow {
             (delivered, deliver(second).await?)
         };
         watch.settle(self.timeout).await?;
-        self.start(first, TryReason::Sweep).await?;
+        self.start(&Job::new(first), TryReason::Sweep).await?;
         watch.settle(self.timeout).await?;
         self.end().await?;
         Ok(<[Delivered; 2]>::from(delivered)
@@ -228,8 +232,8 @@ impl Workflow {
     }
 
     /// Starts an execution for the event with this number, and returns its end and the status that the sender of the event saw.
-    pub(crate) async fn start(&self, event: &str, reason: TryReason) -> Result<(RunEnd, Option<u16>), N8nError> {
-        let Some(Delivered { status, execution, .. }) = self.deliver(event, reason).await? else {
+    pub(crate) async fn start(&self, job: &Job, reason: TryReason) -> Result<(RunEnd, Option<u16>), N8nError> {
+        let Some(Delivered { status, execution, .. }) = self.deliver(job, reason).await? else {
             let text = "nothing had failed".to_owned();
             return Ok((RunEnd { is_success: true, text }, None));
         };
@@ -251,8 +255,8 @@ impl Workflow {
     }
 
     /// Starts the trigger, all sweepers, or a retry. Returns the last delivery, if there was anything to start.
-    async fn deliver(&self, event: &str, reason: TryReason) -> Result<Option<Delivered>, N8nError> {
-        let (watch, bundle) = (self.watch()?, &self.analysis.bundle);
+    async fn deliver(&self, job: &Job, reason: TryReason) -> Result<Option<Delivered>, N8nError> {
+        let (watch, bundle, event) = (self.watch()?, &self.analysis.bundle, job.id.as_str());
         if event != watch.run_id && reason == TryReason::First {
             self.deployment.lock().await.add_samples(bundle, event).await?;
         } else if reason == TryReason::AfterSuccess {
@@ -267,7 +271,7 @@ impl Workflow {
         let (kills, mut last) = (self.n8n.kills(), None);
         // After a kill, the other sweepers wait for the next sweep.
         for trigger in triggers.take_while(|_| self.n8n.kills() == kills) {
-            last = Some(watch.deliver_as(event, bundle, trigger, self.timeout).await?);
+            last = Some(watch.deliver_as(job, bundle, trigger, self.timeout).await?);
         }
         Ok(last)
     }

@@ -46,6 +46,8 @@ impl WorkflowSet {
             types: types.into(),
             servers: server_credential_types(&catalog.credentials),
             sweep_event: None,
+            watches_data: false,
+            job_setup: None,
         }
     }
 }

@@ -24,6 +24,8 @@ pub(crate) struct Bundle {
     pub(crate) credentials: ServerCredentials,
     /// The node that lists the work and the one that should mark it, if the next tick does the same work again without any fault.
     pub(crate) idle_mark: Option<(String, String)>,
+    /// Whether the drill compares the user's own data.
+    pub(crate) watches_data: bool,
 }
 
 /// A trigger that the drill starts.
@@ -51,6 +53,7 @@ impl Bundle {
             types: Arc::clone(&workflows.types),
             credentials: ServerCredentials::default(),
             idle_mark: None,
+            watches_data: workflows.watches_data,
         };
         bundle.pass_on_read_fields();
         let given = &workflows.given[case.workflow];

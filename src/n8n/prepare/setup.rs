@@ -75,6 +75,23 @@ impl Bundle {
         }
     }
 
+    /// Fails if a node was replaced that should write to a server of the user's, because watched data would then lack its write.
+    pub(crate) fn check_data_writes(&self, workflows: &WorkflowSet, source: &WorkflowSource) -> Result<(), String> {
+        let is_given = |kind: String| source.credentials.iter().any(|own| own["type"] == kind);
+        let changes = self
+            .changes()
+            .filter(|change| self.watches_data && change.replaces_node());
+        for change in changes {
+            let mut nodes = (workflows.given.iter()).filter_map(|given| given.source.graph.node(&change.node));
+            if nodes.any(|node| access(&self.types, node).writes && workflows.servers_of(node).any(is_given)) {
+                return Err(format!(
+                    "{change}. The watched data would lack its write. If it needs a user or an order, add that with --setup"
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Seeds or changes one thing after a run. Returns `None` if it did, so that another run must follow.
     pub(crate) fn learn_from(&mut self, mut run: SetupRun, source: &WorkflowSource, case: &Case) -> Option<SetupEnd> {
         let has_written = self.attribute_calls(&mut run);
@@ -84,8 +101,9 @@ impl Bundle {
         {
             return None;
         }
-        // A script, or a model's node that uploads a file, may make the only write.
-        let has_other_write = !run.writes.is_empty() && case.reach.is_none() && !self.has_writes();
+        // A script, or a model's node that uploads a file, may make the only write. One to the user's data shows only in the drill.
+        let has_other_write =
+            (!run.writes.is_empty() || self.watches_data) && case.reach.is_none() && !self.has_writes();
         Some(
             self.obstacle(&run, has_written || has_other_write)
                 .map_or(Ok(run.status), Err),

@@ -12,6 +12,7 @@ use super::deployment::{DeployError, Deployment};
 use super::process::N8n;
 use super::watch::Watch;
 use crate::client::SuiteClient;
+use crate::drill::target::{Job, JobCommand};
 use crate::n8n::N8nError;
 use crate::n8n::analysis::Case;
 use crate::n8n::model::{Execution, TriggerKind, WorkflowSource, is_claim, list, uses_claims};
@@ -28,6 +29,7 @@ pub(crate) struct SetupRuns<'r> {
     pub(crate) n8n: &'r Arc<N8n>,
     pub(crate) server: &'r SuiteClient,
     pub(crate) source: &'r WorkflowSource,
+    pub(crate) job_setup: Option<&'r JobCommand>,
     pub(crate) deployment: &'r mut Deployment,
 }
 
@@ -60,6 +62,11 @@ impl SetupRuns<'_> {
             }
             Err(DeployError::Other(error)) => return Err(error),
         };
+        let mut job = Job::new(&run_id);
+        if let Some(setup) = self.job_setup {
+            let output = setup.output(&job).await.map_err(N8nError::File)?;
+            job = job.with_setup(&output);
+        }
         let limit = self.time_limit(bundle);
         // Providers describe a request fully only while such a stream is open.
         let _summaries = self.server.stream("/_events/stream?summary=true&body_bytes=0").await?;
@@ -68,11 +75,11 @@ impl SetupRuns<'_> {
             .json(Method::GET, "/_events?order=newest&limit=1", None)
             .await?;
         let watch = Watch::new(Arc::clone(self.n8n), self.server.clone(), bundle, active, &run_id);
-        let status = watch.deliver(bundle, 0, limit).await?.status;
+        let status = watch.deliver_as(&job, bundle, 0, limit).await?.status;
         watch.settle(limit).await?;
         let mut executions = watch.executions().await;
         for sweeper in 1..bundle.triggers.len() {
-            watch.deliver(bundle, sweeper, limit).await?;
+            watch.deliver_as(&job, bundle, sweeper, limit).await?;
             watch.settle(limit).await?;
         }
         let mut sweeps = watch.executions().await.split_off(executions.len());
@@ -90,7 +97,7 @@ impl SetupRuns<'_> {
         let (mut next_tick, mut called_by_next_tick, mut repeated_writes) = (None, Vec::new(), Vec::new());
         if bundle.trigger_kind == TriggerKind::Schedule && has_worked {
             let earlier = watch.executions().await.len();
-            next_tick = Some(watch.deliver(bundle, 0, limit).await?.execution);
+            next_tick = Some(watch.deliver_as(&job, bundle, 0, limit).await?.execution);
             watch.settle(limit).await?;
             called_by_next_tick = watch.executions().await.split_off(earlier);
             called_by_next_tick.retain(|execution| execution.copy != 0);

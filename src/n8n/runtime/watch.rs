@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep};
 use super::deployment::ActiveCopies;
 use super::process::N8n;
 use crate::client::SuiteClient;
+use crate::drill::target::{Job, Syntax};
 use crate::n8n::N8nError;
 use crate::n8n::model::{Execution, NodeRun, list, text};
 use crate::n8n::prepare::{Bundle, trigger_path, with_run};
@@ -85,18 +86,20 @@ impl Watch {
         trigger: usize,
         limit: Duration,
     ) -> Result<Delivered, N8nError> {
-        self.deliver_as(&self.run_id, bundle, trigger, limit).await
+        self.deliver_as(&Job::new(&self.run_id), bundle, trigger, limit).await
     }
 
     /// Does the same with the event of another run.
     pub(crate) async fn deliver_as(
         &self,
-        run_id: &str,
+        job: &Job,
         bundle: &Bundle,
         trigger: usize,
         limit: Duration,
     ) -> Result<Delivered, N8nError> {
-        self.deliver_event(with_run(&bundle.triggers[trigger].event, run_id), trigger, limit)
+        let event = with_run(&bundle.triggers[trigger].event, &job.id).to_string();
+        let event = job.fill(&event, Syntax::Json).map_err(N8nError::File)?;
+        self.deliver_event(serde_json::from_str(&event).unwrap_or_default(), trigger, limit)
             .await
     }
 

@@ -10,7 +10,7 @@ use super::{CATALOG, digest, workflow_set};
 use crate::drill::observed::{CallOrigin, NodeAdvice, Repeat, Request, TryReason};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::report;
-use crate::drill::target::{Started, Target, TargetSummary, TargetTraits};
+use crate::drill::target::{Job, Started, Target, TargetSummary, TargetTraits};
 use crate::drill::tests::recording::RecordedRuns;
 use crate::drill::tests::replay::{assert_snapshot, describe, options_for, read_recording, replay, repository};
 use crate::drill::verdict::Verdict;
@@ -49,7 +49,7 @@ impl Target for RecordedWorkflow {
         &self.traits
     }
 
-    fn start(&self, _: &str, _: TryReason) -> Started<'_> {
+    fn start(&self, _: &Job, _: TryReason) -> Started<'_> {
         unreachable!("a replay starts nothing")
     }
 

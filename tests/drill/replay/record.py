@@ -5,6 +5,7 @@ import gzip
 import json
 import os
 import pathlib
+import shlex
 import subprocess
 import sys
 import tempfile
@@ -20,6 +21,7 @@ from serving import Ackdrop
 HERE = pathlib.Path(__file__).resolve().parent
 PROGRAMS = HERE.parent / "verdicts/programs"
 SQL_PROGRAM = HERE / "insert_retried.py"
+APP_PROGRAM = HERE / "guard_in_memory.py"
 PROGRAMS_AT_ONCE = 3
 # A workflow that has no recording yet gets these scenarios. One that has a recording keeps its own.
 NEW_SCENARIOS = ["no-answer", "redelivered-later"]
@@ -50,7 +52,14 @@ def record_program(recorder, program):
             relay = f"database=127.0.0.1:{port},postgres://127.0.0.1:{upstream}"
             server = ["--url", stack.enter_context(Ackdrop("--relay", relay)).url]
             env["DATABASE"] = f"host=127.0.0.1 port={port} user=postgres sslmode=disable gssencmode=disable"
-        jobs = {str(output): [*server, "--", sys.executable, "-B", str(program), "{run}"]}
+        command = [sys.executable, "-B", str(program)]
+        target = ["--", *command, "{run}"]
+        if program == APP_PROGRAM:
+            port, database = free_port(), pathlib.Path(folder, "empty.db")
+            database.touch()
+            target = [f"http://127.0.0.1:{port}/{{run}}", "--app", shlex.join([*command, str(port)])]
+            target += ["--database", f"sqlite:{database}", "--only", "redelivered-later", "--only", "restarted"]
+        jobs = {str(output): [*server, *target]}
         subprocess.run(recorder, env=os.environ | env | {"RECORD_JOBS": json.dumps(jobs)}, check=True)
         save(f"programs/{program.stem}", json.loads(output.read_text()))
 
@@ -78,7 +87,8 @@ def record_workflows(recorder, binary, installed, files):
 
 def main():
     binary, installed, *names = sys.argv[1:]
-    programs = {program.stem: program for program in [*sorted(PROGRAMS.glob("*.py")), SQL_PROGRAM] if program.stem != "shop"}
+    paths = [*sorted(PROGRAMS.glob("*.py")), SQL_PROGRAM, APP_PROGRAM]
+    programs = {program.stem: program for program in paths if program.stem != "shop"}
     workflows = {file.removesuffix(".json"): file for file in verdicts.TRUTH}
     known = [*programs, *workflows]
     if unknown := set(names) - set(known):

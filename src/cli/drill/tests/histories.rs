@@ -11,7 +11,7 @@ use crate::client::SuiteClient;
 use crate::drill::observed::{EndKind, Run, TriggerEnd, TryReason};
 use crate::drill::runner::testing::play_alone;
 use crate::drill::scenario::{Fault, History, Injection, Place, Point, Step, Trigger};
-use crate::drill::target::{Started, Target, TargetKind, TargetTraits};
+use crate::drill::target::{Job, Started, Target, TargetKind, TargetTraits};
 use crate::drill::tests::replay::options_for;
 use crate::drill::verdict::{Doubt, Judgement, Verdict, judge};
 
@@ -24,8 +24,8 @@ impl Target for Shop {
         &self.1
     }
 
-    fn start(&self, order: &str, _: TryReason) -> Started<'_> {
-        let body = json!({"order": order});
+    fn start(&self, job: &Job, _: TryReason) -> Started<'_> {
+        let body = json!({"order": job.id});
         Started::without_processes(async move {
             for path in ["/hooks/paid", "/hooks/shipped"] {
                 while !(self.0.ask(Method::POST, path, Some(&body)).await).is_ok_and(|reply| reply.status.is_success())

@@ -35,6 +35,14 @@ pub(crate) fn mark_accepted(outcome: &mut DrillOutcome) {
         }
         result.judgement.duplicates = duplicates;
     }
+    for at in 0..outcome.results.len() {
+        let mut differences = outcome.results[at].judgement.data.differences.clone();
+        for one in differences.iter_mut().filter(|one| one.verdict.is_failure()) {
+            let occurrence = one.occurrence_in(outcome, &outcome.results[at]);
+            (one.is_accepted, one.occurrence) = (is_covered(outcome, &occurrence), Some(occurrence));
+        }
+        outcome.results[at].judgement.data.differences = differences;
+    }
 }
 
 /// Returns the entries that cover an occurrence, each with its reason.
@@ -85,7 +93,12 @@ pub(crate) fn entries_for(occurrences: &[Occurrence]) -> Vec<AcceptEntry> {
 }
 
 fn occurrences(outcome: &DrillOutcome) -> impl Iterator<Item = &Occurrence> {
-    outcome.duplicates().flat_map(|duplicate| &duplicate.occurrences)
+    let differences = outcome
+        .results
+        .iter()
+        .flat_map(|result| &result.judgement.data.differences);
+    let of_calls = outcome.duplicates().flat_map(|duplicate| &duplicate.occurrences);
+    of_calls.chain(differences.flat_map(|one| &one.occurrence))
 }
 
 /// Returns the duplicate with its occurrences. If one is not accepted, the two copies that show it stand for the duplicate.

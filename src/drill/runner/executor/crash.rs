@@ -17,6 +17,8 @@ use crate::drill::target::ProcessTree;
 const KILL_LIMIT: Duration = Duration::from_secs(3);
 /// How long a restarted worker may take until it does a job.
 const RESTART_LIMIT: Duration = Duration::from_secs(60);
+/// How often an application may crash in one run.
+const MAX_CRASHES: usize = 5;
 
 impl Execution<'_> {
     /// Kills the worker, or else the command, while it waits for a held request or before its retry. Starts the worker again.
@@ -52,6 +54,7 @@ impl Execution<'_> {
         self.run.killed_after = Some(self.session.recorder.lock().last_id());
         match &options.worker {
             Some(commands) => commands.kill().await.map_err(worker_failure)?,
+            None if options.spec.app.is_some() => self.session.worker.kill().await,
             None if options.traits().is_hosted() => options.target.kill(),
             None => self.trees.iter().for_each(ProcessTree::kill),
         }
@@ -60,30 +63,48 @@ impl Execution<'_> {
 
     /// Starts again what was killed, unless that is a command, which the next delivery starts.
     async fn start_again(&mut self) -> Result<(), Interruption> {
-        let Session {
-            options,
-            recorder,
-            worker,
-            ..
-        } = self.session;
+        let options = self.session.options;
         self.faults.disarm_if_over().await?;
-        let commands = match &options.worker {
-            Some(commands) => commands,
-            None if options.traits().is_hosted() => return self.restart().await,
-            None => return Ok(()),
-        };
-        if self.run.has_fault_state(FaultState::SurvivedKill) {
-            let text = "The worker still waited for its response after the command of --worker-kill.";
-            return Err(worker_failure(text.to_owned()));
+        match options.has_worker() {
+            false if options.traits().is_hosted() => return self.restart().await,
+            false => return Ok(()),
+            true if options.worker.is_some() && self.run.has_fault_state(FaultState::SurvivedKill) => {
+                let text = "The worker still waited for its response after the command of --worker-kill.";
+                return Err(worker_failure(text.to_owned()));
+            }
+            true => self.start_worker().await?,
         }
-        worker
-            .start(commands, &options.worker_env, options.firewall.as_ref())
-            .map_err(worker_failure)?;
         if self.baseline.is_async && self.baseline.is_marked {
             self.wait_for_worker().await?;
         }
-        recorder.lock().touch(self.index);
         Ok(())
+    }
+
+    pub(super) async fn restart_app(&mut self) -> Result<(), Interruption> {
+        self.session.worker.kill().await;
+        self.start_worker().await
+    }
+
+    async fn start_worker(&mut self) -> Result<(), Interruption> {
+        let (session, begun) = (self.session, Instant::now());
+        let started = session.options.stop.run_until_cancelled(session.start_worker()).await;
+        started.ok_or(DrillError::Stopped)?.map_err(worker_failure)?;
+        self.deadline += begun.elapsed();
+        session.recorder.lock().touch(self.index);
+        Ok(())
+    }
+
+    /// Fails if the worker has ended. An application that a fault has crashed is started again, as its supervisor would do.
+    pub(super) async fn check_worker(&mut self) -> Result<(), Interruption> {
+        let Err(why) = self.session.worker.check() else {
+            return Ok(());
+        };
+        self.crashes += 1;
+        if self.session.options.spec.app.is_none() || self.run.faults.is_empty() || self.crashes > MAX_CRASHES {
+            return Err(worker_failure(why));
+        }
+        self.run.killed_after = Some(self.session.recorder.lock().last_id());
+        self.start_worker().await
     }
 
     /// Starts a hosted target again after it was killed.
@@ -101,6 +122,10 @@ impl Execution<'_> {
     /// Waits until the restarted worker does the job of a new event. Listening is not enough: a server may do so long before it works.
     pub(super) async fn wait_for_worker(&mut self) -> Result<(), Interruption> {
         let Session { options, recorder, .. } = self.session;
+        // The changes of that job could not be told from this run's.
+        if self.watch.is_some() {
+            return Ok(());
+        }
         let (begun, limit) = (Instant::now(), RESTART_LIMIT.min(options.spec.timeout));
         let pace = Pace {
             is_patient: false,

@@ -13,7 +13,8 @@ use crate::drill::runner::clock;
 use crate::drill::runner::session::Session;
 use crate::drill::scenario::{Place, Trigger, When};
 use crate::drill::target::Started;
-use crate::drill::verdict::judge;
+use crate::drill::verdict::data::has_changed_data;
+use crate::drill::verdict::{Verdict, judge};
 
 /// Returns the number of a new event. The server counts them, so that drills that run at the same time never share one.
 pub(super) async fn next_event(session: &Session<'_>, is_baseline: bool) -> Result<String, ClientError> {
@@ -68,10 +69,12 @@ impl Execution<'_> {
     fn is_worth_repeating(&self) -> bool {
         let places: Vec<_> = self.run.history.faults().map(|fault| fault.place).collect();
         // After a failed read, a success that has done nothing would only be made up for.
-        let has_done_nothing = places.iter().any(|place| matches!(place, Place::Read(_))) && self.run.writes() == 0;
+        let has_done_nothing = places.iter().any(|place| matches!(place, Place::Read(_)))
+            && self.run.writes() == 0
+            && !has_changed_data(&self.run);
         // A duplicate that the fault has caused must not be blamed on the redelivery.
         let may_be_decided = places.iter().any(|place| *place != Place::Recovery) && !self.session.options.may_accept;
-        !has_done_nothing && (!may_be_decided || judge(self.baseline, &self.run).duplicates.is_empty())
+        !has_done_nothing && (!may_be_decided || judge(self.baseline, &self.run).verdict() != Verdict::Duplicate)
     }
 
     async fn start_and_settle(&mut self, reason: TryReason, job: usize) -> Result<(), Interruption> {
@@ -105,8 +108,7 @@ impl Execution<'_> {
     pub(super) fn start(&mut self, reason: TryReason, job: usize) {
         let options = self.session.options;
         let sweeper = options.sweep.as_ref().filter(|_| reason == TryReason::Sweep);
-        let id = self.run.job_id(job);
-        let Started { end, processes } = sweeper.unwrap_or(&options.target).start(id, reason);
+        let Started { end, processes } = sweeper.unwrap_or(&options.target).start(&self.job(job), reason);
         let (index, after) = (self.run.tries.len(), self.session.recorder.lock().last_id());
         let is_second_sweep = reason == TryReason::Sweep && self.run.has_try(reason) && options.traits().is_hosted();
         if is_second_sweep || reason == TryReason::NextTick {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use tokio::time::{Instant, sleep};
 
-use super::{CAREFUL_QUIET, Execution, Interruption, POLL, SHORT_QUIET, worker_failure};
+use super::{CAREFUL_QUIET, Execution, Interruption, POLL, SHORT_QUIET};
 use crate::client::ClientError;
 use crate::drill::error::DrillError;
 use crate::drill::observed::{Note, RunFailure, TriggerEnd, TryReason};
@@ -18,12 +18,7 @@ use crate::ledger::summary::Transport;
 impl Execution<'_> {
     /// Applies the fault and waits until every try and every call has ended, and nothing has come for a while.
     pub(super) async fn settle(&mut self, is_last: bool) -> Result<(), Interruption> {
-        let Session {
-            options,
-            recorder,
-            worker,
-            ..
-        } = self.session;
+        let Session { options, recorder, .. } = self.session;
         let mut changed = recorder.subscribe();
         loop {
             match self.faults.step(&mut self.run, self.running.len()).await? {
@@ -31,11 +26,11 @@ impl Execution<'_> {
                 Some(Demand::Redeliver { job }) => self.start(TryReason::WhileHeld, job),
                 None => {}
             }
-            worker.check().map_err(worker_failure)?;
-            if self.running.is_empty() && self.is_settled(is_last).await? {
+            self.check_worker().await?;
+            if self.running.is_empty() && self.is_data_quiet(is_last).await? && self.is_settled(is_last).await? {
                 recorder.catch_up().await?;
                 if self.is_settled(is_last).await? {
-                    return Ok(());
+                    return self.end_step().await;
                 }
             }
             if Instant::now() >= self.deadline {
@@ -61,7 +56,8 @@ impl Execution<'_> {
             (self.run.ended_after, self.run.took) = (record.last_id(), took);
         }
         record.touch(self.index);
-        self.run.tries[index].end = Some(end);
+        let text = self.session.options.spec.without_password(&end.text);
+        self.run.tries[index].end = Some(TriggerEnd { text, ..end });
         self.run.tries[index].ended_after = Some(record.last_id());
         Ok(())
     }
@@ -98,7 +94,7 @@ impl Execution<'_> {
         record.fill(&mut self.run);
         drop(record);
         // Processes that ended in the baseline may sleep before a retry here.
-        let is_known = !self.baseline.calls.is_empty();
+        let is_known = self.baseline.is_known();
         if is_open || (has_processes && is_known && !self.baseline.run.has(Note::LeftProcesses)) {
             return Ok(false);
         }
@@ -125,7 +121,7 @@ impl Execution<'_> {
         if self.run.first_end().is_some_and(TriggerEnd::is_unreachable) && self.run.requests.is_empty() {
             return Duration::ZERO;
         }
-        if baseline.calls.is_empty() {
+        if !baseline.is_known() {
             let seems_done = self.session.options.traits().is_command() && self.run.writes() > 0 && !has_processes;
             return if seems_done && !is_patient {
                 CAREFUL_QUIET.min(quiet)
@@ -133,7 +129,8 @@ impl Execution<'_> {
                 quiet
             };
         }
-        let short = if baseline.is_marked { SHORT_QUIET } else { CAREFUL_QUIET }.min(quiet);
+        let can_mix_up_calls = !baseline.is_marked && !baseline.run.requests.is_empty();
+        let short = if can_mix_up_calls { CAREFUL_QUIET } else { SHORT_QUIET }.min(quiet);
         if !(baseline.is_async || has_processes || (is_patient && is_last)) {
             return short;
         }

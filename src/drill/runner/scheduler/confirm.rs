@@ -13,6 +13,7 @@ use crate::drill::verdict::{Doubt, ScenarioResult, Verdict};
 impl Scheduler<'_> {
     /// Confirms each finding. A result that is replaced here is kept among the superseded ones, so no duplicate is lost.
     pub(super) async fn confirm(&mut self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
+        self.confirm_differences(outcome).await?;
         while let Some(before) = self.unconfirmed(outcome).filter(|_| self.can_go_on(outcome)) {
             self.tell(DrillStep::Confirming(before.name));
             let is_expected_late = before.judgement.doubt == Some(Doubt::JobNotRetried);
@@ -54,7 +55,7 @@ impl Scheduler<'_> {
                 self.record(outcome, again);
             }
         }
-        Ok(())
+        self.confirm_differences(outcome).await
     }
 
     /// Returns the next result to run again: each one that a passing disturbance explains, and one for each other finding.

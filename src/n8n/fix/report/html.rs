@@ -17,7 +17,7 @@ impl RepairReport {
             "<style>\n{style}</style>\n<main class=\"repair\" data-verdict=\"{}\">\n<h1>{sentence}</h1>\n",
             verdict.name()
         );
-        page += &caveat(set::unwatched_database(self.last()));
+        page += &caveat(set::unwatched_database(self.last()).as_deref());
         let (failed, held): (Vec<_>, Vec<_>) = self.proof().into_iter().partition(|part| !part.against.is_empty());
         page += &section("Not repaired", &self.repair.declined);
         page += &section(
