@@ -26,6 +26,7 @@ FEW = {
     "outbox": "no-answer never-arrived",
     "checkout": "2:no-answer",
     "webhook": "",
+    "credits": "",
 }
 OWN_NETWORK = ROOT / "tests/harness/own-network"
 ISOLATED = [OWN_NETWORK] if subprocess.run([OWN_NETWORK, "true"]).returncode == 0 else []
