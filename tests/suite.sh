@@ -5,6 +5,7 @@
 #   need CMD PKG   a command, and Debian's package for it: installed with --install or CI=true, else the suite is skipped
 #   need_python    Python with venv, likewise
 #   need_postgres  a PostgreSQL server, likewise; exports POSTGRES_BIN for harness/postgres.py
+#   need_mariadb   a MariaDB server and its client, likewise, for harness/mariadb.py
 #   pip_install REQUIREMENTS FOLDER   makes a virtual environment with the locked packages
 #   filled NAME FILL FILE…  prints a folder of the cache, filled once by `FILL FOLDER` for these contents of the files
 #   skip WHY       ends the suite as skipped (exit 77), which CI=true never allows
@@ -69,6 +70,13 @@ postgres_programs() {
 has_postgres() { provide postgresql postgres_programs && POSTGRES_BIN=$(postgres_programs) && export POSTGRES_BIN; }
 
 need_postgres() { has_postgres || skip 'a PostgreSQL server is missing: apt-get install postgresql, or run tests/run --install'; }
+
+# The `-core` packages have the programs, and no service that starts by itself.
+need_mariadb() {
+    PATH=$PATH:/usr/sbin
+    need mariadbd mariadb-server-core
+    need mariadb mariadb-client-core
+}
 
 pip_install() {
     python3 -m venv "$2" && "$2/bin/pip" install --quiet --disable-pip-version-check --only-binary :all: --require-hashes -r "$1"

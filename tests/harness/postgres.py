@@ -19,8 +19,11 @@ def program(name):
 
 
 @contextlib.contextmanager
-def running(port=None):
-    """Runs an empty server on loopback that trusts every user, and yields its port."""
+def running(port=None, flags=(), files=None):
+    """Runs an empty server on loopback that trusts every user, and yields its port.
+
+    `files` has texts by name, which are put into the data folder, such as another `pg_hba.conf`.
+    """
     port = port or free_port()
     with tempfile.TemporaryDirectory(prefix="ackdrop-postgres-") as folder:
         data, log = pathlib.Path(folder, "data"), pathlib.Path(folder, "log")
@@ -31,8 +34,13 @@ def running(port=None):
             options.update(user="nobody", extra_groups=[])
         initdb = [program("initdb"), "-D", data, "-U", "postgres", "-A", "trust", "-N", "-E", "UTF8"]
         subprocess.run(initdb, stdout=subprocess.DEVNULL, check=True, **options)
+        for name, text in (files or {}).items():
+            (data / name).write_text(text)
+            # The server refuses a key that others can read.
+            (data / name).chmod(0o600)
+            shutil.chown(data / name, data.stat().st_uid)
         command = [program("postgres"), "-D", data, f"--port={port}", "--listen_addresses=127.0.0.1"]
-        command += ["--unix_socket_directories=", "--fsync=off", "--max_connections=200"]
+        command += ["--unix_socket_directories=", "--fsync=off", "--max_connections=200", *flags]
         with log.open("w") as output:
             server = subprocess.Popen(command, stdout=output, stderr=output, **options)
         try:
@@ -48,10 +56,15 @@ def running(port=None):
             server.wait(30)
 
 
+def client(port, query, database="postgres", user="postgres"):
+    """Returns the command that runs statements."""
+    command = [program("psql"), "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1", "-h", "127.0.0.1", "-p", str(port)]
+    return [*map(str, command), "-U", user, "-d", database, "-c", query]
+
+
 def sql(port, query, database="postgres", user="postgres"):
     """Runs statements, and returns their rows as lines."""
-    command = [program("psql"), "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1", "-h", "127.0.0.1", "-p", str(port)]
-    done = subprocess.run([*command, "-U", user, "-d", database, "-c", query], capture_output=True, text=True, check=False)
+    done = subprocess.run(client(port, query, database, user), capture_output=True, text=True, check=False)
     if done.returncode:
         raise RuntimeError(f"{query}: {done.stderr.strip()}")
     return done.stdout.strip()
