@@ -10,7 +10,7 @@ use bytes::{Bytes, BytesMut};
 use futures_util::{StreamExt as _, stream};
 use http::header::CONTENT_LENGTH;
 use http::{HeaderMap, StatusCode};
-use http_body_util::combinators::UnsyncBoxBody;
+use http_body_util::combinators::BoxBody;
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::{Frame, Incoming};
 use hyper::client::conn::http1;
@@ -29,7 +29,7 @@ const READ_TIME: Duration = Duration::from_millis(20);
 /// How long a last byte waits for the other request, which may have failed.
 const PARTNER_LIMIT: Duration = Duration::from_secs(2);
 
-type RequestBody = UnsyncBoxBody<Bytes, Infallible>;
+type RequestBody = BoxBody<Bytes, Infallible>;
 
 /// An open connection that has not sent its request yet. Dropping it closes the connection.
 pub struct OpenConnection {
