@@ -2,6 +2,7 @@
 //! providers share `scripted`.
 
 mod anthropic;
+mod browser_url;
 pub mod described;
 mod former;
 mod gemini;
@@ -24,6 +25,7 @@ use crate::client::ToolArguments;
 use crate::deliver::AllowedHosts;
 use crate::ledger::{JournalLimits, Ledger};
 use crate::net::http::cors::AllowedOrigins;
+pub(crate) use browser_url::BrowserUrl;
 use described::{DescribedProvider, Description, StandIns};
 use former::FormerNames;
 pub(crate) use former::RoutedRequest;
@@ -103,6 +105,8 @@ pub struct Mocks {
     pub stripe_webhooks: Arc<stripe::StripeWebhooks>,
     /// The origins whose pages may call them from a browser.
     pub(crate) origins: AllowedOrigins,
+    /// Where their links lead a browser.
+    pub(crate) browser_url: BrowserUrl,
     /// How far away their hosts seem to a client of the proxy: the pause before the TLS handshake in a tunnel.
     pub(crate) tunnel_delay: Duration,
 }
@@ -136,6 +140,7 @@ impl Mocks {
             stripe: Arc::new(stripe::Stripe::new(&settings.declared, settings.webhook_hosts.clone())),
             stripe_webhooks: Arc::default(),
             origins: AllowedOrigins::default(),
+            browser_url: BrowserUrl::default(),
             tunnel_delay: Duration::ZERO,
         }
     }

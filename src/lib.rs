@@ -34,6 +34,7 @@ mod fingerprint;
 mod firewall;
 #[doc(hidden)]
 pub mod fuzzing;
+mod html;
 #[cfg_attr(all(doc, not(internal_docs)), doc(hidden))]
 pub mod idempotency;
 mod input;

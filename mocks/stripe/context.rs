@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use serde_json::Value;
 use time::{Duration, OffsetDateTime};
 
 use super::call::SECRET;
@@ -11,12 +12,16 @@ use super::cards::Card;
 use super::declines::{self, Decline};
 use super::due::{self, WorkKind};
 use super::error::{StripeError, StripeResult};
-use super::events;
+use super::expand::shown;
+use super::form::of_json;
 use super::ids::{NewIds, is_valid_id};
 use super::objects::{
-    Billing, Customer, OWN_ACCOUNT, ObjectVersion, PaymentMethod, Request, ResourceKind, Token, Transfer,
+    Billing, Customer, OWN_ACCOUNT, ObjectVersion, PaymentMethod, RenderedObject, Request, ResourceKind, Token,
+    Transfer,
 };
 use super::params::Params;
+use super::versions::ApiVersion;
+use super::{Stripe, events, pages};
 use crate::deliver::AllowedHosts;
 use crate::store::Tx;
 
@@ -28,8 +33,10 @@ pub(crate) struct Context<'s, 't> {
     pub(crate) id: &'s str,
     /// The id of the parent object in the path; empty if there is none.
     pub(crate) parent: &'s str,
-    /// The beginning of links to this world: scheme, host and the prefix of the scope. Empty without a caller.
+    /// The beginning of a browser's links to this world: scheme, host and the prefix of the scope. Empty without a caller.
     pub(crate) base_url: &'s str,
+    /// The API version that the request names.
+    pub(crate) version: ApiVersion<'s>,
     /// The origin of the call, as events show it.
     pub(crate) origin: CallOrigin,
     /// How far searches lag behind writes.
@@ -88,7 +95,50 @@ pub(crate) struct CardPayer {
     pub(crate) billing: Option<Arc<Billing>>,
 }
 
+impl Stripe {
+    /// Returns the context of work that no client has asked for.
+    pub(super) fn context<'s, 't>(
+        &'s self,
+        tx: &'s mut Tx<'t>,
+        params: Params<'s>,
+        origin: CallOrigin,
+    ) -> Context<'s, 't> {
+        Context {
+            tx,
+            params,
+            id: "",
+            parent: "",
+            base_url: "",
+            version: ApiVersion::CURRENT,
+            origin,
+            search_lag: self.search_lag,
+            ids: NewIds::Random,
+            allowed: &self.allowed,
+            client: None,
+        }
+    }
+}
+
 impl Context<'_, '_> {
+    /// Runs another operation as a part of this one, on the object with this id. `fields` is a JSON object with its parameters.
+    pub(crate) fn call(&mut self, run: OperationHandler, id: &str, fields: &Value) -> StripeResult<OperationResult> {
+        let fields = of_json(fields.as_object().expect("parameters are an object"));
+        let fields = fields.map_err(|invalid| StripeError::invalid(invalid.to_string()))?;
+        run(&mut Context {
+            tx: self.tx,
+            params: Params::new(&fields),
+            id,
+            parent: "",
+            origin: self.origin.clone(),
+            ..*self
+        })
+    }
+
+    /// Returns the URL of a page for a browser. `path` follows `/v1/test_helpers/`.
+    pub(crate) fn page_url(&self, path: &str) -> String {
+        pages::url(self.base_url, path, self.tx.partition())
+    }
+
     /// Returns the decline that every card gets in this call, if a drill has asked for one.
     pub(crate) fn forced_decline(&self) -> Option<&'static Decline> {
         self.tx.declines_cards.then_some(&declines::GENERIC)
@@ -139,7 +189,17 @@ impl Context<'_, '_> {
         before: impl Into<ObjectVersion>,
         object: impl Into<ObjectVersion>,
     ) {
-        events::create(self.tx, &self.origin, kind, object.into(), Some(before.into()));
+        self.changed_from(kind, shown(self.tx, before), object);
+    }
+
+    /// Does the same for a previous version that is rendered already.
+    pub(crate) fn changed_from(
+        &mut self,
+        kind: &'static str,
+        before: RenderedObject,
+        object: impl Into<ObjectVersion>,
+    ) {
+        events::create(self.tx, &self.origin, kind, object.into(), Some(before));
     }
 
     /// Schedules work. It replaces earlier work of the same kind for the same object.

@@ -7,7 +7,6 @@ use time::{Duration, OffsetDateTime};
 use super::billing::schedule;
 use super::context::{CallOrigin, Context};
 use super::form::FormFields;
-use super::ids::NewIds;
 use super::objects::{BillingTask, Charge, PaymentIntent, Status};
 use super::operations::payouts;
 use super::params::Params;
@@ -126,18 +125,7 @@ impl ScheduledProvider for super::Stripe {
             tx.enter(&account);
             cancel(tx, &due.work);
             let fields = FormFields::default();
-            let mut context = Context {
-                tx,
-                params: Params::new(&fields),
-                id: "",
-                parent: "",
-                base_url: "",
-                origin: CallOrigin::Schedule,
-                search_lag: self.search_lag,
-                ids: NewIds::Random,
-                allowed: &self.allowed,
-                client: None,
-            };
+            let mut context = self.context(tx, Params::new(&fields), CallOrigin::Schedule);
             due.work.run(&mut context, at);
             events::trim(tx);
             search::note(tx, self.search_lag, search::SearchVisibility::Later);

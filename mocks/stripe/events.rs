@@ -2,7 +2,8 @@
 
 use super::context::CallOrigin;
 use super::expand::shown;
-use super::objects::{Event, ObjectVersion};
+use super::objects::{Event, ObjectVersion, RenderedObject};
+use super::versions::{ApiVersion, event_in_version};
 use super::webhooks::delivery;
 use crate::store::Tx;
 
@@ -15,7 +16,7 @@ pub(crate) fn create(
     origin: &CallOrigin,
     kind: &'static str,
     object: ObjectVersion,
-    before: Option<ObjectVersion>,
+    before: Option<RenderedObject>,
 ) {
     let request = match origin {
         CallOrigin::Request(request) => Some(request.clone()),
@@ -32,7 +33,7 @@ pub(crate) fn create(
         created: tx.now().unix_timestamp(),
         kind,
         object: shown(tx, object),
-        before: before.map(|before| shown(tx, before)),
+        before,
         request,
         pending,
         api_version: None,
@@ -44,4 +45,18 @@ pub(crate) fn create(
 /// Removes the oldest events above the limit. Call this last in a transaction, because it does not count events that are created later.
 pub(crate) fn trim(tx: &mut Tx<'_>) {
     tx.trim::<Event>(MAX_EVENTS);
+}
+
+/// Returns the events of this transaction, the oldest first.
+pub(crate) fn of_transaction(tx: &Tx<'_>) -> Vec<std::sync::Arc<Event>> {
+    let changed = tx.changed::<Event>().into_iter();
+    changed.filter_map(|(_, event)| event).collect()
+}
+
+/// Returns an event as a receiver with this API version gets it.
+pub(crate) fn in_version(tx: &Tx<'_>, event: &Event, version: Option<&str>) -> Event {
+    Event {
+        api_version: version.map(Into::into),
+        ..event_in_version(tx, event, ApiVersion::named(version))
+    }
 }

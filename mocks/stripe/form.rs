@@ -91,6 +91,16 @@ fn json_fields(members: Vec<(String, &serde_json::Value)>, depth: usize) -> Resu
     Ok(fields)
 }
 
+/// Builds parameters from texts with their full names, as `FormFields::canonical` returns them.
+pub(crate) fn of_pairs(pairs: Vec<(String, String)>) -> Result<FormFields, InvalidForm> {
+    let mut root = FormFields::default();
+    for (name, value) in pairs {
+        let inserted = root.insert(&steps(&name)?, value);
+        inserted.map_err(|NameClash| InvalidForm::Twofold(shorten(&name)))?;
+    }
+    Ok(root)
+}
+
 struct NameClash;
 
 impl FormFields {

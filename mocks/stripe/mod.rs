@@ -2,7 +2,8 @@
 //!
 //! Reading order: `call` parses a request and `routes` is the table of operations. `operations` execute them on `objects`, with `payment`
 //! where money moves, and create `events`. `response` adds headers, `error` is the error envelope. `due` is scheduled work, and `seed`
-//! the table of objects that can be created under a chosen id.
+//! the table of objects that can be created under a chosen id. `versions` has what older API versions call differently, and `pages` what
+//! a buyer sees in a browser.
 //!
 //! - Stripe saves some responses with 400 under their key, and the mock saves none. A retry is rejected either way.
 //! - Captures and refunds cannot exceed their charge, and the balance is always the sum of its transactions.
@@ -36,6 +37,7 @@ mod list;
 mod metadata;
 mod objects;
 mod operations;
+mod pages;
 mod parameter;
 mod params;
 mod payment;
@@ -50,6 +52,7 @@ mod tests;
 pub(crate) mod trigger;
 mod unmodelled;
 mod v2;
+mod versions;
 pub(crate) mod webhooks;
 
 use std::sync::Arc;
@@ -68,12 +71,12 @@ use crate::store::Tx;
 pub use call::StripeCall;
 use context::{CallOrigin, Context, OperationResult};
 use error::StripeResult;
-use ids::NewIds;
 pub(crate) use objects::WebhookEndpoint;
 use objects::{ListPage, ObjectVersion, Request, SearchPage};
 use params::Params;
 use routes::MatchedRoute;
 use unmodelled::Unmodelled;
+use versions::ApiVersion;
 pub use webhooks::StripeWebhooks;
 
 /// The operations that respond with a 402 if the card is declined. A new subscription becomes incomplete instead.
@@ -152,7 +155,10 @@ impl Provider for Stripe {
                 if let Some(what) = &failure.unmodelled {
                     tx.unmodelled(what);
                 }
-                response::failure(&failure, call)
+                match matched.route.keyless && pages::is_wanted(request) {
+                    true => html(failure.status, pages::error(&failure)),
+                    false => response::failure(&failure, call),
+                }
             }
         };
         response::executed(reply, request, call)
@@ -208,6 +214,10 @@ impl HttpProvider for Stripe {
         routes::find(method, path).map_or_else(routes::unrecognized, |matched| matched.operation)
     }
 
+    fn has_browser_links(&self) -> bool {
+        true
+    }
+
     fn seeds(&self) -> Option<&dyn SeedProvider> {
         Some(self)
     }
@@ -232,28 +242,28 @@ impl Stripe {
         others: &Unmodelled,
     ) -> StripeResult<Reply> {
         let route = matched.route;
-        let params = Params::new(&call.fields).or_else(others);
-        params.check(matched.parameters(), !call.v2)?;
-        let paths = expand::read(&params, route)?;
+        let version = ApiVersion::named(request.header_str("stripe-version"));
+        let translated = versions::translate_parameters(tx, version, route.name, &call.fields)?;
+        let as_sent = |failure| translated.with_name_as_sent(failure);
+        let params = Params::new(&translated.fields).or_else(others);
+        params.check(matched.parameters(), !call.v2).map_err(as_sent)?;
+        let paths = expand::read(&params, route, version)?;
         let paths: Vec<_> = paths.iter().map(Vec::as_slice).collect();
         let decode = |id| percent_encoding::percent_decode_str(id).decode_utf8_lossy();
         let (id, parent) = (decode(matched.id), decode(matched.parent));
+        let origin = CallOrigin::Request(Request {
+            id: Arc::clone(&call.request_id),
+            idempotency_key: call.key.clone(),
+        });
         let mut context = Context {
-            tx,
-            params,
             id: &id,
             parent: &parent,
             base_url: &request.base_url,
-            origin: CallOrigin::Request(Request {
-                id: Arc::clone(&call.request_id),
-                idempotency_key: call.key.clone(),
-            }),
-            search_lag: self.search_lag,
-            ids: NewIds::Random,
-            allowed: &self.allowed,
+            version,
             client: Some(request.client),
+            ..self.context(tx, params, origin)
         };
-        let answer = (route.run)(&mut context);
+        let answer = (route.run)(&mut context).map_err(as_sent);
         // An operation may fail after it stored objects. Those are rolled back.
         if let Err(failure) = &answer
             && matches!(failure.status, 400 | 404)
@@ -267,7 +277,10 @@ impl Stripe {
         let page = |data: Vec<ObjectVersion>, has_more, total_count, search| ListPage {
             url: request.path.as_str().into(),
             has_more,
-            data: data.into_iter().map(|t| expand::expand(tx, t, &paths)).collect(),
+            data: data
+                .into_iter()
+                .map(|t| expand::expand(tx, t, &paths, version))
+                .collect(),
             total_count,
             search,
         };
@@ -275,7 +288,7 @@ impl Stripe {
         let is_preview = matches!(answer, OperationResult::Preview(_));
         let reply = match answer {
             OperationResult::One(thing) | OperationResult::Preview(thing) => {
-                view(Arc::new(expand::expand(tx, thing, &paths)))
+                view(Arc::new(expand::expand(tx, thing, &paths, version)))
             }
             OperationResult::Page { data, has_more } => view(Arc::new(page(data, has_more, None, None))),
             OperationResult::Found { data, next_page, total } => {
@@ -285,7 +298,7 @@ impl Stripe {
                 };
                 view(Arc::new(page(data, has_more, total, Some(found))))
             }
-            OperationResult::Html(page) => Reply::new(200, page).header("content-type", "text/html; charset=utf-8"),
+            OperationResult::Html(page) => html(200, page),
             OperationResult::Redirect(to) => Reply::new(303, "").header("location", to),
         };
         if is_preview {
@@ -293,4 +306,8 @@ impl Stripe {
         }
         Ok(reply)
     }
+}
+
+fn html(status: u16, page: String) -> Reply {
+    Reply::new(status, page).header("content-type", "text/html; charset=utf-8")
 }

@@ -256,6 +256,58 @@ impl<'p> Params<'p> {
         }
     }
 
+    /// Parses the update of a list of texts. An empty text is an empty list.
+    pub(crate) fn list_change(&self, name: &str) -> StripeResult<Option<Vec<&'p str>>> {
+        match self.nested_change(name)? {
+            FieldChange::Keep => Ok(None),
+            FieldChange::Clear => Ok(Some(Vec::new())),
+            FieldChange::Set(_) => self.list(name).map(Some),
+        }
+    }
+
+    /// Parses a text of a page's form, where a field that was left empty counts as absent.
+    pub(crate) fn entered(&self, name: &str) -> StripeResult<Option<&'p str>> {
+        Ok(match self.change(name)? {
+            FieldChange::Set(text) => Some(text),
+            FieldChange::Keep | FieldChange::Clear => None,
+        })
+    }
+
+    /// Parses a URL to which a browser is sent.
+    pub(crate) fn url(&self, name: &str) -> StripeResult<Option<&'p str>> {
+        let Some(url) = self.text(name)? else {
+            return Ok(None);
+        };
+        let parsed = url.parse::<http::Uri>();
+        let with_example_id = || url.replace("{CHECKOUT_SESSION_ID}", "id").parse::<http::Uri>();
+        match parsed.or_else(|_| with_example_id()) {
+            Ok(uri) if matches!(uri.scheme_str(), Some("http" | "https")) => Ok(Some(url)),
+            _ => Err(StripeError::invalid("Not a valid URL")
+                .code("url_invalid")
+                .param(&self.name(name))),
+        }
+    }
+
+    /// Parses a hash that must be there.
+    pub(crate) fn required_hash(&self, name: &str) -> StripeResult<Params<'p>> {
+        self.nested(name)?.ok_or_else(|| StripeError::missing(&self.name(name)))
+    }
+
+    /// Parses a word that must be there.
+    pub(crate) fn required_word(&self, name: &str, allowed: &[&'static str]) -> StripeResult<&'static str> {
+        self.required(name)?;
+        self.one_of(name, allowed)?.ok_or_else(|| self.unmodelled(name))
+    }
+
+    /// Parses `enabled` of a hash that switches a feature, and has these names.
+    pub(crate) fn switch(&self, name: &str, names: &str) -> StripeResult<Option<bool>> {
+        let Some(feature) = self.nested(name)? else {
+            return Ok(None);
+        };
+        feature.only(names)?;
+        feature.boolean("enabled")
+    }
+
     /// Parses a list of hashes. Each has its own path.
     pub(crate) fn hashes(&self, name: &str) -> StripeResult<Vec<Params<'p>>> {
         let wrong = || StripeError::invalid("Invalid array").param(&self.name(name));

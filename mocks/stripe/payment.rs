@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use serde_json::json;
 use time::Duration;
 
 use super::accounting;
@@ -11,6 +12,7 @@ use super::currency::Currency;
 use super::declines::Decline;
 use super::dispute;
 use super::due::{self, WorkKind};
+use super::expand::shown;
 use super::metadata::Metadata;
 use super::objects::{BalanceEntryCause, Billing, Charge, ChargeHistory, ChargeTerms, Dispute, Refund, RefundStatus};
 use crate::store::Tx;
@@ -19,6 +21,9 @@ use crate::store::Tx;
 const REFUND_FAILS: Duration = Duration::seconds(1);
 /// How long a refund is pending, for cards whose refunds are delayed.
 const REFUND_WAITS: Duration = Duration::seconds(10);
+
+/// The event for a changed refund, and its older name.
+const REFUND_UPDATES: [&str; 2] = ["refund.updated", "charge.refund.updated"];
 
 /// The parameters of a charge.
 #[derive(Debug)]
@@ -134,6 +139,17 @@ pub(crate) fn create_refund(context: &mut Context<'_, '_>, charge: &Arc<Charge>,
     }
     context.event("refund.created", Arc::clone(&refund));
     context.event("charge.refunded", updated);
+    if refund.moved && refund.status == RefundStatus::Succeeded {
+        // At Stripe the card network's reference arrives a moment after the refund.
+        let pending = json!({
+            "card": {"reference_status": "pending", "reference_type": "acquirer_reference_number", "type": "refund"},
+            "type": "card",
+        });
+        let before = shown(context.tx, Arc::clone(&refund)).with_value("destination_details", pending);
+        for kind in REFUND_UPDATES {
+            context.changed_from(kind, before.clone(), Arc::clone(&refund));
+        }
+    }
     refund
 }
 
@@ -276,9 +292,9 @@ fn works(refund: &Refund) -> [WorkKind; 2] {
     ]
 }
 
-/// Creates the events for a changed refund, also the one with the older name.
+/// Creates the events for a changed refund.
 pub(crate) fn create_update_events(context: &mut Context<'_, '_>, before: &Arc<Refund>, after: &Arc<Refund>) {
-    for kind in ["refund.updated", "charge.refund.updated"] {
+    for kind in REFUND_UPDATES {
         context.changed(kind, Arc::clone(before), Arc::clone(after));
     }
 }

@@ -11,9 +11,9 @@ use super::objects::ResourceKind as Shows;
 use super::operations::{
     account, ackdrop, authenticate, balance, charges, checkout, country_specs, coupons, customer_methods,
     customer_sources, customers, disputes, events, invoice_payments, invoice_preview, invoiceitems, invoices,
-    meter_events, meters, payment_intents, payment_methods, payouts, plans, prices, products, promotion_codes, refunds,
-    setup_intents, sources, subscription_items, subscriptions, test_clocks, tokens, transfer_reversals, transfers,
-    webhook_endpoints,
+    meter_events, meters, payment_intents, payment_links, payment_methods, payouts, plans, portal_actions,
+    portal_configurations, portal_sessions, prices, products, promotion_codes, refunds, setup_intents, sources,
+    subscription_items, subscriptions, tax_ids, test_clocks, tokens, transfer_reversals, transfers, webhook_endpoints,
 };
 use super::parameter::Parameter;
 use super::search::SEARCH;
@@ -34,6 +34,8 @@ pub(crate) struct StripeRoute {
     /// The parameters that the operation takes besides `expand` and those in `unmarked.txt`. A bare name has its type in
     /// `parameters.txt`; one that the SDKs lack, or that allows more than they say, is written with its type.
     params: &'static [&'static str],
+    /// The operation whose parameters this one has, once `versions` has translated them.
+    successor: Option<&'static str>,
     /// The objects in the response.
     pub(crate) shows: Shows,
     pub(crate) list: bool,
@@ -108,6 +110,9 @@ impl ParsedRow {
     }
 
     fn parameters(&self) -> &RowParameters {
+        if let Some(successor) = self.0.successor {
+            return Self::named(successor).parameters();
+        }
         self.1.get_or_init(|| {
             let route = self.0;
             let label = format!("{} {}", route.verb.as_str(), route.path.replace("{parent}", "{id}"));
@@ -155,6 +160,11 @@ static TABLE: &[&[StripeRoute]] = &[
     subscription_items::ROUTES,
     test_clocks::ROUTES,
     checkout::ROUTES,
+    payment_links::ROUTES,
+    portal_configurations::ROUTES,
+    portal_sessions::ROUTES,
+    portal_actions::ROUTES,
+    tax_ids::ROUTES,
     events::ROUTES,
     webhook_endpoints::ROUTES,
     customer_sources::ROUTES,
@@ -290,6 +300,14 @@ impl StripeRoute {
         Self { list: true, ..self }
     }
 
+    /// Marks an operation of older API versions, which another one has replaced.
+    pub(crate) const fn replaced_by(self, successor: &'static str) -> Self {
+        Self {
+            successor: Some(successor),
+            ..self
+        }
+    }
+
     /// Accepts a publishable key.
     pub(crate) const fn publishable(self) -> Self {
         Self {
@@ -324,6 +342,7 @@ pub(crate) const fn row(
         name,
         effects,
         params,
+        successor: None,
         shows,
         list: false,
         publishable: false,

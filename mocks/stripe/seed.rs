@@ -11,8 +11,9 @@ use super::form::of_json;
 use super::ids::{NewIds, is_valid_id};
 use super::objects::{Charge, Meter, MeterName, PaymentIntent, PaymentMethod, Refund, ResourceKind, Status};
 use super::operations::{
-    charges, coupons, customers, meters, payment_intents, payment_methods, payouts, prices, products, promotion_codes,
-    refunds, setup_intents, sources, tokens, transfers, webhook_endpoints,
+    charges, coupons, customers, meters, payment_intents, payment_links, payment_methods, payouts,
+    portal_configurations, prices, products, promotion_codes, refunds, setup_intents, sources, tokens, transfers,
+    webhook_endpoints,
 };
 use super::params::Params;
 use super::unmodelled::Unmodelled;
@@ -58,6 +59,10 @@ static ROWS: &[SeedRow] = &[
           complete: coupon_off, make: |context| coupons::create(context).map(drop) },
     SeedRow { name: "promotion_codes", prefix: "promo_", kind: ResourceKind::PromotionCode, operation: "promotion_codes.create", more: &[],
           complete: |_, _| (), make: |context| promotion_codes::create(context).map(drop) },
+    SeedRow { name: "payment_links", prefix: "plink_", kind: ResourceKind::PaymentLink, operation: "payment_links.create", more: &[],
+          complete: |_, _| (), make: |context| payment_links::create(context).map(drop) },
+    SeedRow { name: "portal_configurations", prefix: "bpc_", kind: ResourceKind::PortalConfiguration, operation: "billing_portal.configurations.create",
+          more: &[], complete: |_, _| (), make: |context| portal_configurations::create(context).map(drop) },
     SeedRow { name: "webhook_endpoints", prefix: "we_", kind: ResourceKind::WebhookEndpoint, operation: "webhook_endpoints.create", more: &["secret"],
           complete: |fields, _| set(fields, "enabled_events", json!(["*"])), make: |context| webhook_endpoints::create(context).map(drop) },
     SeedRow { name: "sources", prefix: "src_", kind: ResourceKind::Source, operation: "sources.create", more: &[],
@@ -116,16 +121,9 @@ impl SeedProvider for Stripe {
             of_json(&given).map_err(|malformed| vec![InvalidField::new("", &Value::Null, malformed.to_string())])?;
         let others = Unmodelled::new(routes::known(row.operation), true);
         let mut context = Context {
-            tx,
-            params: Params::new(&read).or_else(&others),
             id,
-            parent: "",
-            base_url: "",
-            origin: CallOrigin::Seed,
-            search_lag: self.search_lag,
             ids: NewIds::Chosen(&chosen),
-            allowed: &self.allowed,
-            client: None,
+            ..self.context(tx, Params::new(&read).or_else(&others), CallOrigin::Seed)
         };
         let checked = context.params.only(&row.taken().join(" "));
         checked

@@ -264,7 +264,7 @@ pub(super) const STRIPE_TRIGGER: Type = object! {
     event: Word(crate::mocks::stripe::trigger::event_names), customer: MAYBE_TEXT, email: MAYBE_TEXT, currency: MAYBE_TEXT,
     amount: Optional(&OrNull(&Count)), price: MAYBE_TEXT, client_reference_id: MAYBE_TEXT, metadata: Optional(&OrNull(&Map(&Text))),
     copies: Optional(&OrNull(&Count)), shuffle: Optional(&OrNull(&Flag)), deliver: Optional(&OrNull(&Flag)), api_version: MAYBE_TEXT,
-    run: Optional(&OrNull(&Count)),
+    run: Optional(&OrNull(&Count)), subscription: MAYBE_TEXT, billing_reason: MAYBE_TEXT, new_price: MAYBE_TEXT,
 };
 pub(super) const TRIGGERED_EVENT: Type = object! {
     event: FIELDS, events: List(&object! { id: Text, type: Text, endpoints: Count }), warnings: TEXTS,

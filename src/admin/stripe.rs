@@ -10,7 +10,7 @@ use super::query::AdminQuery;
 use super::{AdminContext, AdminError};
 use crate::mocks::stripe::trigger::Trigger;
 use crate::mocks::stripe::webhooks::delivery;
-use crate::store::{NoRoom, Scope};
+use crate::store::NoRoom;
 
 pub(super) async fn trigger(
     State(admin): State<AdminContext>,
@@ -28,10 +28,8 @@ pub(super) async fn trigger(
     let trigger: Trigger = serde_json::from_value(fields.into()).map_err(unreadable)?;
     let scope = params.scope()?.unwrap_or_default();
     let host = headers.get(http::header::HOST).and_then(|host| host.to_str().ok());
-    let mut base_url = format!("http://{}", host.unwrap_or("localhost"));
-    if scope != Scope::default() {
-        base_url = format!("{base_url}/~{scope}");
-    }
+    let own_origin = host.map(|host| format!("http://{host}"));
+    let base_url = admin.mocks.browser_url.base(own_origin.as_deref(), &scope);
     let (store, stripe) = (&admin.pipeline.store, &admin.mocks.stripe);
     let result = store.modify_if_room(&scope, |tx| {
         tx.set_input_size(body.len());

@@ -33,6 +33,12 @@ pub trait HttpMock: Send + Sync + 'static {
     /// Returns the part that does scheduled work, if there is one.
     fn schedule(&self) -> Option<&dyn ScheduledProvider>;
 
+    /// Returns whether the links in responses are for a person's browser, which has no proxy, instead of for the client.
+    #[doc(hidden)]
+    fn has_browser_links(&self) -> bool {
+        false
+    }
+
     /// Returns the provider for one request whose body arrived as these compressed bytes, if it needs them besides the decompressed ones.
     fn with_compressed_body(&self, compressed: &Bytes) -> Option<Arc<dyn HttpMock>> {
         let _ = compressed;
@@ -87,6 +93,10 @@ impl<P: HttpProvider> HttpMock for P {
 
     fn schedule(&self) -> Option<&dyn ScheduledProvider> {
         HttpProvider::schedule(self)
+    }
+
+    fn has_browser_links(&self) -> bool {
+        HttpProvider::has_browser_links(self)
     }
 
     fn with_compressed_body(&self, compressed: &Bytes) -> Option<Arc<dyn HttpMock>> {

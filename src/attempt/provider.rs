@@ -305,6 +305,12 @@ pub trait HttpProvider: Provider<Request = super::HttpRequest> {
         None
     }
 
+    /// Returns whether the links in responses are for a person's browser, which has no proxy, instead of for the client.
+    #[doc(hidden)]
+    fn has_browser_links(&self) -> bool {
+        false
+    }
+
     /// Returns the provider for one request whose body arrived as these compressed bytes, if it needs them besides the decompressed ones.
     fn with_compressed_body(&self, compressed: &Bytes) -> Option<Arc<dyn super::HttpMock>> {
         let _ = compressed;

@@ -16,7 +16,7 @@ use super::table::printable;
 use super::target::SuiteTarget;
 use super::{CommandError, CommandOutcome, Console};
 use crate::config::duration;
-use crate::mocks::stripe::trigger::{MAX_COPIES, event_names};
+use crate::mocks::stripe::trigger::{BILLING_REASONS, MAX_COPIES, event_names};
 
 /// The path of the admin API that triggers an event.
 pub(super) const TRIGGER_PATH: &str = "/_stripe/trigger";
@@ -57,9 +57,18 @@ struct Trigger {
     /// The currency [default: usd]
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
-    /// Your price for Checkout or a subscription, instead of an amount
+    /// Your price for Checkout or a subscription, instead of an amount. With an invoice's event, the invoice is a subscription's
     #[arg(long, value_name = "ID", conflicts_with_all = ["amount", "currency"])]
     price: Option<String>,
+    /// Your subscription, which is renewed, changed or cancelled, instead of a new one
+    #[arg(long, value_name = "ID", conflicts_with_all = ["amount", "currency", "price"])]
+    subscription: Option<String>,
+    /// The moment in a subscription's life: its first invoice, a renewal, or a change of plan
+    #[arg(long, value_name = "REASON", value_parser = PossibleValuesParser::new(BILLING_REASONS))]
+    billing_reason: Option<String>,
+    /// The price that a subscription changes to [default: a new one of twice the amount]
+    #[arg(long, value_name = "ID")]
+    new_price: Option<String>,
     /// Your own reference for a Checkout Session
     #[arg(long, value_name = "TEXT")]
     client_reference_id: Option<String>,
@@ -135,18 +144,26 @@ impl Trigger {
 
     fn fields(&self, event: &str, copies: u32) -> Value {
         let metadata: BTreeMap<_, _> = self.metadata.iter().cloned().collect();
-        json!({
+        let mut fields = json!({
             "event": event,
             "customer": self.customer,
             "email": self.email,
             "amount": self.amount,
             "currency": self.currency,
             "price": self.price,
+            "subscription": self.subscription,
+            "billing_reason": self.billing_reason,
+            "new_price": self.new_price,
             "client_reference_id": self.client_reference_id,
             "metadata": metadata,
             "copies": copies,
             "shuffle": self.shuffle,
-        })
+        });
+        // A server of an earlier release rejects fields that it does not know, even without a value.
+        if let Some(fields) = fields.as_object_mut() {
+            fields.retain(|_, value| !value.is_null());
+        }
+        fields
     }
 }
 

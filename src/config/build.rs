@@ -26,6 +26,7 @@ impl Config {
             .memory(limits.memory)
             .hang_cap(limits.hang_cap)
             .tunnel_delay(self.tunnel_delay)
+            .browser_url(self.browser_url.clone())
             .mocks(self.mocks.clone())
             .admin(self.admin_token.as_ref().map(HiddenText::reveal), &self.admin_host)
             .deliver_hosts(&self.deliver_host)

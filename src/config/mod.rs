@@ -78,6 +78,8 @@ pub struct Config {
     pub tunnel_delay: Duration,
     /// Origins whose pages may call the mocks from a browser, besides those on loopback.
     pub allow_origin: Vec<AllowedOrigin>,
+    /// The address at which a browser reaches the server.
+    pub(crate) browser_url: crate::mocks::BrowserUrl,
     /// The files that describe further providers.
     pub provider: Vec<PathBuf>,
     /// The settings of the providers.
@@ -216,6 +218,7 @@ impl Config {
             allow_host: Vec::new(),
             tunnel_delay: Duration::ZERO,
             allow_origin: Vec::new(),
+            browser_url: crate::mocks::BrowserUrl::default(),
             provider: Vec::new(),
             mocks: MockSettings::default(),
             admin_token: None,

@@ -12,6 +12,7 @@ use super::{
 };
 use crate::attempt::{ProviderSetting, ProviderSettingKind};
 use crate::mocks;
+use crate::mocks::BrowserUrl;
 use crate::relay::RelaySpec;
 
 /// The description of one setting; flag, variable, file key, default and help follow from it.
@@ -43,6 +44,7 @@ pub(super) enum SettingKind {
     Webhooks(SettingField<Vec<StripeWebhook>>),
     ProxyHosts(SettingField<Vec<AllowedHost>>),
     Origins(SettingField<Vec<AllowedOrigin>>),
+    BrowserUrl(SettingField<BrowserUrl>),
     Path(SettingField<Option<PathBuf>>),
     Paths(SettingField<Vec<PathBuf>>),
     Seed(SettingField<Option<SeedFile>>),
@@ -95,6 +97,7 @@ fn own_settings() -> Vec<Setting> { vec![
     row("allow_host", GENERAL, "HOST", "", "Let clients of the forward proxy through to this host (a name, an address, or *.example.com); any other host that is not mocked is rejected. Repeatable", SettingKind::ProxyHosts(|c| &mut c.allow_host)),
     row("tunnel_delay", GENERAL, "TIME", "50ms", "Pause so long before the TLS handshake in a tunnel of the forward proxy, as a distant host would; Node drops a connection whose server replies at once", SettingKind::Delay(|c| &mut c.tunnel_delay)),
     row("allow_origin", GENERAL, "ORIGIN", "", "Let pages of this origin (such as http://web:3000, or * for all) call the mocks from a browser, besides those on localhost; the admin API stays closed to them. Repeatable", SettingKind::Origins(|c| &mut c.allow_origin)),
+    row("browser_url", GENERAL, "URL", "", "Begin the links for a browser, such as a Checkout Session's, with this address. Set it if a browser reaches ackdrop under another name or port than the application does, as with Docker", SettingKind::BrowserUrl(|c| &mut c.browser_url)),
     row("provider", GENERAL, "FILE", "", "Mock the provider that this TOML file describes, at its hosts and under /NAME/… Repeatable", SettingKind::Paths(|c| &mut c.provider)),
     row("stand_in", GENERAL, "BOOL", "false", "Turn on the catch-all mock for all other hosts of the forward proxy: respond with {} and status 200, and count each write under the host's name, such as api-example-com", SettingKind::Switch(|c| &mut c.mocks.stand_in)),
     row("fault", GENERAL, "RULE", "", "Add a fault rule, as JSON or as 'drop-after-commit; how=reset; on=1'. Repeatable; the rules of the file, the flags and the environment all apply, in this order", SettingKind::Faults(|c| &mut c.faults)),
@@ -281,6 +284,7 @@ impl SettingKind {
             Self::Secret(field) => one(values, problems, field(config), |text| {
                 not_empty(text).map(|text| Some(HiddenText::new(text.to_owned())))
             }),
+            Self::BrowserUrl(field) => one(values, problems, field(config), BrowserUrl::parse),
             Self::Log(field) => one(values, problems, field(config), LogFormat::parse),
             Self::Switch(field) => one(values, problems, field(config), boolean),
             Self::Count { least, field } => {

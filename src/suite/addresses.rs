@@ -43,6 +43,12 @@ impl Addresses {
         }
     }
 
+    /// Returns the scheme and address of the listener that suits a browser best. Over HTTP it need not trust the CA.
+    pub(super) fn for_browsers(&self) -> Option<(&'static str, std::net::SocketAddr)> {
+        let http = self.http().map(|address| ("http", address));
+        http.or_else(|| self.https().map(|address| ("https", address)))
+    }
+
     /// Returns the first HTTP address.
     #[must_use]
     pub fn http(&self) -> Option<std::net::SocketAddr> {

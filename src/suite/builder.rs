@@ -18,7 +18,7 @@ use crate::attempt::{ByteBudget, Dispatcher, HoldRegistry, InvalidField, Pipelin
 use crate::deliver::{AllowedHosts, HttpSender};
 use crate::faults::{self, ProviderCatalog, Rules};
 use crate::ledger::{self, Ledger, UnmatchedRequests};
-use crate::mocks::{MockSettings, Mocks};
+use crate::mocks::{BrowserUrl, MockSettings, Mocks};
 use crate::net::http::cors::AllowedOrigins;
 use crate::net::tls::CertificateAuthority;
 use crate::net::{Capacity, ServerContext};
@@ -50,6 +50,7 @@ pub struct Builder {
     proxy_hosts: Vec<AllowedHost>,
     tunnel_delay: Duration,
     origins: Vec<AllowedOrigin>,
+    browser_url: BrowserUrl,
     connector: Option<Arc<dyn HostConnector>>,
     relays: Vec<RelaySpec>,
     upstream_ca: Option<PathBuf>,
@@ -84,6 +85,7 @@ impl Default for Builder {
             proxy_hosts: Vec::new(),
             tunnel_delay: Duration::from_millis(50),
             origins: Vec::new(),
+            browser_url: BrowserUrl::default(),
             connector: None,
             relays: Vec::new(),
             upstream_ca: None,
@@ -220,7 +222,7 @@ impl Builder {
         self
     }
 
-    /// Does the same, and labels the endpoint's events with this API version. Their shape stays the same.
+    /// Does the same, and sends the endpoint's events in this API version.
     pub fn stripe_webhook_with_api_version(mut self, webhook: StripeWebhook, version: impl Into<String>) -> Self {
         self.stripe_api_versions
             .insert(self.stripe_webhooks.len(), version.into());
@@ -244,6 +246,12 @@ impl Builder {
     /// Allows pages of this origin to call the mocks from a browser, besides those on loopback.
     pub fn allow_origin(mut self, origin: AllowedOrigin) -> Self {
         self.origins.push(origin);
+        self
+    }
+
+    /// Sets the address at which a browser reaches the suite.
+    pub(crate) fn browser_url(mut self, url: BrowserUrl) -> Self {
+        self.browser_url = url;
         self
     }
 
@@ -285,6 +293,7 @@ impl Builder {
         self.mocks.files = provider_files::read(&self.provider_files)?;
         let mut mocks = Mocks::new(&ledger, &self.mocks);
         mocks.origins = AllowedOrigins::new(&self.origins);
+        mocks.browser_url = self.browser_url.for_new_server();
         mocks.tunnel_delay = self.tunnel_delay;
         let objects = SeedableObjects::new(&mocks.http);
         let initial_state = self.initial_state(&objects)?;
@@ -363,6 +372,9 @@ impl Builder {
             return Err(StartError::Listen(taken));
         }
         let addresses = Addresses::of(&listeners);
+        if let Some((scheme, address)) = addresses.for_browsers() {
+            mocks.browser_url.set_listener(scheme, address);
+        }
         let admin = AdminContext {
             pipeline: Pipeline::clone(&context.pipeline),
             mocks: mocks.clone(),

@@ -12,6 +12,7 @@ use crate::mocks::stripe::objects::{
     ObjectVersion, PaymentIntent, PaymentMethod, PaymentTypes, Status, Subscription,
 };
 use crate::mocks::stripe::operations::confirm::{CustomerPresence, confirm};
+use crate::store::Tx;
 
 /// The name of the index that finds the invoice of a payment intent.
 const INVOICE_OF_INTENT: &str = "stripe.invoice_of_intent";
@@ -60,19 +61,24 @@ fn set_number_and_balance(context: &mut Context<'_, '_>, invoice: &mut Invoice, 
     let (due, balance) = totals::settle(sums.total, sums.starting_balance, invoice.currency.smallest());
     sums.ending_balance = Some(balance);
     sums.due = due;
+    let mut after = set_number(invoice, customer);
+    balance::set(context, &mut after, invoice.currency, balance);
+    put_balance(context, customer, after);
+}
+
+/// Gives an invoice its number and its customer's details. Returns the customer's next version, which the caller stores.
+pub(super) fn set_number(invoice: &mut Invoice, customer: &Customer) -> Customer {
     if !customer.deleted {
         invoice.payer = InvoiceCustomer::of(customer);
     }
     if invoice.number.is_none() {
         invoice.number = Some(format!("{}-{:04}", customer.prefix(), customer.next_invoice).into());
     }
-    let mut after = Customer {
+    Customer {
         next_invoice: customer.next_invoice + 1,
         currency: customer.currency.or(Some(invoice.currency)),
-        ..Customer::clone(customer)
-    };
-    balance::set(context, &mut after, invoice.currency, balance);
-    put_balance(context, customer, after);
+        ..customer.clone()
+    }
 }
 
 /// Stores a customer, and creates an event if its balance has changed.
@@ -119,6 +125,12 @@ fn create_intent(context: &mut Context<'_, '_>, invoice: &mut Invoice, now: i64)
     };
     let intent = context.tx.put(intent);
     context.event("payment_intent.created", Arc::clone(&intent));
+    add_payment(context, invoice, &intent, now);
+    intent
+}
+
+/// Makes a new payment intent the one that pays an invoice.
+pub(super) fn add_payment(context: &mut Context<'_, '_>, invoice: &mut Invoice, intent: &PaymentIntent, now: i64) {
     let payment = InvoicePayment {
         id: context.new_id("inpay_"),
         created: now,
@@ -131,9 +143,9 @@ fn create_intent(context: &mut Context<'_, '_>, invoice: &mut Invoice, now: i64)
     };
     invoice.payments.push(Arc::clone(&context.tx.put(payment).id));
     invoice.intent = Some(Arc::clone(&intent.id));
+    invoice.charge.clone_from(&intent.charge);
     let claimed = context.tx.claim(INVOICE_OF_INTENT, &intent.id, &invoice.id);
-    claimed.expect("the intent was just made");
-    intent
+    claimed.expect("an intent pays one invoice");
 }
 
 /// Returns the payment method of an invoice: its own default, its subscription's, or its customer's.
@@ -252,6 +264,7 @@ pub(crate) fn attempt_failed(context: &mut Context<'_, '_>, before: &Arc<Invoice
     let mut invoice = Invoice::clone(before);
     invoice.attempted = true;
     invoice.attempt_count += 1;
+    invoice.charge = (invoice.intent.as_deref()).and_then(|id| context.tx.get::<PaymentIntent>(id)?.charge.clone());
     let days = usize::try_from(invoice.attempt_count)
         .ok()
         .and_then(|count| RETRIES.get(count - 1));
@@ -292,7 +305,7 @@ pub(crate) fn mark_paid_by_intent(context: &mut Context<'_, '_>, intent: &Paymen
     if intent.status != Status::Succeeded {
         return;
     }
-    let Some(id) = context.tx.holder(INVOICE_OF_INTENT, &intent.id) else {
+    let Some(id) = invoice_of_intent(context.tx, &intent.id) else {
         return;
     };
     let is_collectable =
@@ -303,6 +316,7 @@ pub(crate) fn mark_paid_by_intent(context: &mut Context<'_, '_>, intent: &Paymen
     let now = schedule::now(context, invoice.clock.as_ref());
     let invoice = context.tx.put(Invoice {
         attempt_count: invoice.attempt_count + 1,
+        charge: intent.charge.clone(),
         ..Invoice::clone(&invoice)
     });
     paid(context, &invoice, now);
@@ -311,7 +325,12 @@ pub(crate) fn mark_paid_by_intent(context: &mut Context<'_, '_>, intent: &Paymen
 
 /// Returns whether a payment intent belongs to an invoice.
 pub(crate) fn belongs_to_invoice(context: &Context<'_, '_>, intent: &str) -> bool {
-    context.tx.holder(INVOICE_OF_INTENT, intent).is_some()
+    invoice_of_intent(context.tx, intent).is_some()
+}
+
+/// Returns the id of the invoice that a payment intent pays.
+pub(crate) fn invoice_of_intent(tx: &Tx<'_>, intent: &str) -> Option<Arc<str>> {
+    tx.holder(INVOICE_OF_INTENT, intent)
 }
 
 /// Marks an invoice as paid.

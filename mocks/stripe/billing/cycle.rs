@@ -5,11 +5,13 @@ use std::sync::Arc;
 use super::schedule::{self, HOUR};
 use super::{collect, draft, methods, period};
 use crate::mocks::stripe::context::Context;
+use crate::mocks::stripe::expand::first_page;
 use crate::mocks::stripe::objects::{
-    BillingTask, Customer, Discount, Invoice, InvoiceItem, InvoiceLine, InvoiceStatus, LineOrigin, Period, Recurring,
-    Subscription, SubscriptionItem, SubscriptionStatus,
+    BillingTask, Customer, Discount, Invoice, InvoiceItem, InvoiceLine, InvoiceStatus, LineOrigin, ObjectVersion,
+    Period, Recurring, RenderedObject, Subscription, SubscriptionItem, SubscriptionStatus,
 };
 use crate::mocks::stripe::operations::subscription_pending_items as waiting;
+use crate::mocks::stripe::versions::ApiVersion;
 
 /// How long before the end of a trial the event `trial_will_end` is created.
 const TRIAL_NOTICE: i64 = 3 * 24 * HOUR;
@@ -27,7 +29,8 @@ pub(crate) fn start_next_period(context: &mut Context<'_, '_>, id: &str, now: i6
         .tx
         .get::<Customer>(&before.customer)
         .filter(|customer| !customer.deleted);
-    let Some(customer) = customer.filter(|_| !before.cancel_at_period_end) else {
+    let ends_now = before.cancel_at_period_end || before.cancel_at.is_some_and(|at| at <= now);
+    let Some(customer) = customer.filter(|_| !ends_now) else {
         finish(context, &before, now);
         return;
     };
@@ -166,7 +169,17 @@ pub(crate) fn bill(
         .get::<Customer>(&subscription.customer)
         .expect("a customer stays, deleted or not");
     let mut invoice = draft::blank(context, &customer, subscription.currency, now);
+    // Scheduled work has no request whose address it could use.
+    let previous = subscription
+        .latest_invoice
+        .as_deref()
+        .and_then(|id| context.tx.get::<Invoice>(id));
+    if let Some(previous) = previous.filter(|_| context.base_url.is_empty()) {
+        invoice.pages = previous.pages.clone();
+    }
     invoice.reason = reason;
+    invoice.clock.clone_from(&subscription.clock);
+    invoice.automatic_tax = subscription.automatic_tax;
     invoice.sent = subscription.sent;
     invoice.days_until_due = subscription.days_until_due;
     invoice.subscription = Some(Arc::clone(&subscription.id));
@@ -353,7 +366,7 @@ fn invoices(context: &Context<'_, '_>, customer: &str) -> Vec<Arc<str>> {
 }
 
 /// Cancels all tasks that are scheduled for a subscription.
-fn forget(context: &mut Context<'_, '_>, subscription: &Subscription) {
+pub(super) fn forget(context: &mut Context<'_, '_>, subscription: &Subscription) {
     let id = || Arc::clone(&subscription.id);
     for task in [
         BillingTask::Cycle(id()),
@@ -365,10 +378,28 @@ fn forget(context: &mut Context<'_, '_>, subscription: &Subscription) {
     }
 }
 
-/// Stores a new version of a subscription, and creates the event.
-pub(crate) fn put(context: &mut Context<'_, '_>, before: &Arc<Subscription>, after: Subscription) -> Arc<Subscription> {
+/// Stores a new version of a subscription, and creates the event. A subscription that is still being created gets none.
+pub(crate) fn put(
+    context: &mut Context<'_, '_>,
+    before: &Arc<Subscription>,
+    mut after: Subscription,
+) -> Arc<Subscription> {
+    let Some(previous_items) = &before.reported_items else {
+        return context.tx.put(after);
+    };
+    after.reported_items = Some(items(context, &after));
     let after = context.tx.put(after);
-    context.changed("customer.subscription.updated", Arc::clone(before), Arc::clone(&after));
+    // The stored items have changed already.
+    let thing = ObjectVersion::from(Arc::clone(before));
+    let members = previous_items.iter().cloned().map(ObjectVersion::from);
+    let url = thing.members_url("items");
+    let page = first_page(context.tx, url, members, previous_items.len(), &[], ApiVersion::CURRENT);
+    let expanded = Some([("items", page)].into());
+    context.changed_from(
+        "customer.subscription.updated",
+        RenderedObject { thing, expanded },
+        Arc::clone(&after),
+    );
     after
 }
 

@@ -45,6 +45,9 @@ pub(crate) fn blank(context: &mut Context<'_, '_>, customer: &Customer, currency
         next_attempt: None,
         payments: Vec::new(),
         intent: None,
+        charge: None,
+        automatic_tax: false,
+        pages: (context.base_url.into(), Arc::clone(context.tx.partition())),
         times: StatusTransitions::default(),
         clock: customer.clock.clone(),
         metadata: Metadata::default(),
@@ -138,10 +141,9 @@ pub(crate) fn add_period(
         (0, format!("Trial period for {name}"))
     } else {
         let cost = item.price.currency.show(item.price.amount(1));
-        let interval = item
-            .price
-            .recurring
-            .map_or(String::new(), |recurring| format!(" / {}", words(recurring)));
+        let interval = item.price.recurring.map_or(String::new(), |recurring| {
+            format!(" / {}", interval_in_words(recurring))
+        });
         (
             item.price.amount(item.quantity),
             format!("{} × {name} (at {cost}{interval})", item.quantity),
@@ -164,7 +166,7 @@ pub(crate) fn add_period(
             subscription: Arc::clone(&subscription.id),
             item: Arc::clone(&item.id),
         },
-        metadata: item.metadata.clone(),
+        metadata: subscription.metadata.clone().with(&item.metadata),
     };
     invoice.lines.push(Arc::clone(&context.tx.put(line).id));
 }
@@ -175,7 +177,8 @@ pub(crate) fn product_name(context: &Context<'_, '_>, price: &Price) -> Arc<str>
     product.map_or_else(|| Arc::clone(&price.product), |product| Arc::clone(&product.name))
 }
 
-fn words(recurring: Recurring) -> String {
+/// Returns a billing interval as `month` or `3 months`.
+pub(crate) fn interval_in_words(recurring: Recurring) -> String {
     let interval = recurring.interval.as_str();
     match recurring.count {
         1 => interval.to_owned(),

@@ -2,7 +2,8 @@
 //!
 //! `cycle` moves subscriptions through their periods, and `schedule` schedules tasks on the world's clock or on a test clock. `draft`
 //! creates invoices, `collect` finalizes and pays them. `discounts` redeems coupons, `methods` chooses the payment method, and `balance`
-//! keeps the customer balances. `totals` and `period` are pure calculations.
+//! keeps the customer balances. `post_payment` writes the invoice of a Checkout payment, and `own_clock` renews one subscription early.
+//! `totals` and `period` are pure calculations.
 //!
 //! - Line discounts apply first, then invoice discounts, then the customer's balance. An amount below the minimum
 //!   charge moves to that balance, and voiding restores it.
@@ -21,6 +22,8 @@ pub(crate) mod cycle;
 pub(crate) mod discounts;
 pub(crate) mod draft;
 pub(crate) mod methods;
+pub(crate) mod own_clock;
 pub(crate) mod period;
+pub(crate) mod post_payment;
 pub(crate) mod schedule;
 pub(crate) mod totals;

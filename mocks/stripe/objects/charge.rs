@@ -68,6 +68,7 @@ impl ResourceType for Charge {
     const LINKS: &'static [(&'static str, LinkTarget)] = &[
         ("balance_transaction", LinkTarget::One(ResourceKind::BalanceTransaction)),
         ("customer", LinkTarget::One(ResourceKind::Customer)),
+        ("dispute", LinkTarget::One(ResourceKind::Dispute)),
         ("payment_intent", LinkTarget::One(ResourceKind::PaymentIntent)),
         ("refunds", LinkTarget::Many(ResourceKind::Refund)),
         ("source", LinkTarget::One(ResourceKind::Source)),
@@ -85,6 +86,7 @@ impl ResourceType for Charge {
         match field {
             "balance_transaction" => self.movement().map(Arc::from),
             "customer" => self.customer.clone(),
+            "dispute" => self.dispute().cloned(),
             "payment_intent" => self.intent.clone(),
             "source" => self.method.clone().filter(|_| self.direct),
             _ => None,
@@ -139,7 +141,7 @@ impl ResourceType for Charge {
             customer: shown.link("customer", &self.customer),
             description: self.description.as_deref(),
             destination: (),
-            dispute: self.dispute().map(|id| &**id),
+            dispute: self.dispute().map(|id| shown.link_to("dispute", id)),
             disputed: self.dispute().is_some(),
             failure_balance_transaction: (),
             failure_code: self.decline.map(|d| d.code),

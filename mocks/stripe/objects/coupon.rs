@@ -67,6 +67,11 @@ impl Coupon {
 }
 
 impl ResourceType for Coupon {
+    const LINKS: &'static [(&'static str, super::LinkTarget)] = &[
+        ("applies_to", super::LinkTarget::Nothing),
+        ("currency_options", super::LinkTarget::Nothing),
+    ];
+
     fn show<'s>(&'s self, _: &'s RenderedObject) -> impl Serialize + 's {
         let (amount_off, currency, percent_off) = match self.off {
             DiscountValue::Amount(amount, currency) => (Some(amount), Some(currency), None),

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::hash::{Either, Optional, hash};
 use super::{
     Address, LinkTarget, Preferences, RenderedObject, ResourceIdentity, ResourceKind, ResourceType, Shipping,
-    Subscription,
+    Subscription, TaxId,
 };
 use crate::mocks::stripe::currency::Currency;
 use crate::mocks::stripe::ids::letters;
@@ -94,6 +94,13 @@ impl Customer {
         subscription.customer == self.id && !subscription.status.over()
     }
 
+    /// Returns the tax ids, oldest first.
+    pub(crate) fn tax_ids(&self) -> &[Arc<TaxId>] {
+        self.preferences
+            .as_deref()
+            .map_or(&[], |preferences| &preferences.tax_ids)
+    }
+
     /// Returns the prefix of the invoice numbers.
     pub(crate) fn prefix(&self) -> String {
         let made = || letters(&[b"invoice", self.id.as_bytes()], 8).to_ascii_uppercase();
@@ -112,7 +119,9 @@ impl ResourceType for Customer {
         ("test_clock", LinkTarget::One(ResourceKind::TestClock)),
         ("sources", LinkTarget::Many(ResourceKind::Card)),
         ("subscriptions", LinkTarget::Many(ResourceKind::Subscription)),
+        ("tax_ids", LinkTarget::Many(ResourceKind::TaxId)),
         ("cash_balance", LinkTarget::Nothing),
+        ("tax", LinkTarget::Nothing),
     ];
 
     fn reference(&self, field: &str) -> Option<Arc<str>> {
@@ -134,6 +143,7 @@ impl ResourceType for Customer {
                 let own = tx.list::<Subscription>().filter(|one| self.subscribes(one));
                 own.map(|one| Arc::clone(&one.id)).collect()
             }
+            "tax_ids" => self.tax_ids().iter().rev().map(|one| Arc::clone(&one.id)).collect(),
             _ => self.members(field),
         }
     }
@@ -184,6 +194,7 @@ impl ResourceType for Customer {
             sources: Optional(shown.expansion("sources")),
             subscriptions: Optional(shown.expansion("subscriptions")),
             tax_exempt: preferences.and_then(|p| p.tax_exempt).unwrap_or("none"),
+            tax_ids: Optional(shown.expansion("tax_ids")),
             test_clock: shown.link("test_clock", &self.clock),
         }))
     }

@@ -39,6 +39,18 @@ pub(crate) struct Shipping {
 }
 
 impl Address {
+    /// Returns the address of a buyer who has to enter one, and for whom the test names none.
+    pub(crate) fn sample() -> Self {
+        Self {
+            city: Some("San Francisco".into()),
+            country: Some("US".into()),
+            line1: Some("1 Test Street".into()),
+            line2: None,
+            postal_code: Some("94103".into()),
+            state: Some("CA".into()),
+        }
+    }
+
     fn merge(&mut self, params: &Params<'_>) -> StripeResult<()> {
         params.only("city country line1 line2 postal_code state")?;
         params.change("city")?.apply(&mut self.city);
@@ -161,22 +173,16 @@ impl Shipping {
     }
 }
 
-/// The `automatic_tax` of a checkout session: always off. Unlike an invoice's, it has no `disabled_reason`.
+/// The account that owes an automatic tax.
 #[derive(Clone, Copy, Debug, Serialize)]
-pub(crate) struct SessionTax {
-    enabled: bool,
-    liability: (),
-    provider: (),
-    status: (),
+pub(crate) struct Liability {
+    r#type: &'static str,
 }
 
-impl SessionTax {
-    pub(crate) const OFF: Self = Self {
-        enabled: false,
-        liability: (),
-        provider: (),
-        status: (),
-    };
+impl Liability {
+    pub(crate) fn of(has_automatic_tax: bool) -> Option<Self> {
+        has_automatic_tax.then_some(Self { r#type: "self" })
+    }
 }
 
 /// The `trial_settings` of a subscription.

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use super::{
     Address, Customer, DiscountAmount, LinkTarget, Period, RenderedObject, ResourceKind, ResourceType, Shipping,
+    TaxNumber,
 };
 use crate::mocks::stripe::currency::Currency;
 use crate::mocks::stripe::metadata::Metadata;
@@ -45,6 +46,11 @@ pub(crate) struct Invoice {
     pub(crate) payments: Vec<Arc<str>>,
     /// The payment intent of the latest payment.
     pub(crate) intent: Option<Arc<str>>,
+    /// The latest charge of that intent.
+    pub(crate) charge: Option<Arc<str>>,
+    pub(crate) automatic_tax: bool,
+    /// The beginning of the URL of the invoice's page, and the connected account for which it is shown.
+    pub(crate) pages: (Arc<str>, Arc<str>),
     pub(crate) times: StatusTransitions,
     pub(crate) clock: Option<Arc<str>>,
     pub(crate) metadata: Metadata,
@@ -58,6 +64,7 @@ pub(crate) struct InvoiceCustomer {
     pub(crate) name: Option<Box<str>>,
     pub(crate) phone: Option<Box<str>>,
     pub(crate) shipping: Option<Box<Shipping>>,
+    pub(crate) tax_ids: Vec<TaxNumber>,
 }
 
 /// The totals of an invoice.
@@ -113,6 +120,7 @@ impl InvoiceCustomer {
             name: customer.name.clone(),
             phone: customer.phone.clone(),
             shipping: customer.shipping.clone(),
+            tax_ids: customer.tax_ids().iter().map(|id| id.number.clone()).collect(),
         })
     }
 }
@@ -130,16 +138,19 @@ impl ResourceType for Invoice {
         ),
         ("payments", LinkTarget::Many(ResourceKind::InvoicePayment)),
         ("test_clock", LinkTarget::One(ResourceKind::TestClock)),
+        ("account_tax_ids", LinkTarget::Nothing),
         ("application", LinkTarget::Nothing),
         ("default_source", LinkTarget::Nothing),
         ("latest_revision", LinkTarget::Nothing),
         ("on_behalf_of", LinkTarget::Nothing),
+        ("total_discount_amounts.discount", LinkTarget::Nothing),
     ];
     const ALWAYS_EXPANDED: &'static [&'static str] = &["lines"];
 
     fn reference(&self, field: &str) -> Option<Arc<str>> {
         match field {
-            "confirmation_secret" => self.intent.clone(),
+            "charge" => self.charge.clone(),
+            "confirmation_secret" | "payment_intent" => self.intent.clone(),
             "customer" => Some(Arc::clone(&self.customer)),
             "default_payment_method" => self.default_method.clone(),
             "test_clock" => self.clock.clone(),

@@ -91,6 +91,7 @@ impl ResourceType for InvoiceItem {
         match field {
             "customer" => Some(Arc::clone(&self.customer)),
             "invoice" => self.invoice.clone(),
+            "subscription" => self.subscription.clone(),
             "test_clock" => self.clock.clone(),
             _ => self.price.as_ref().map(|(price, _)| Arc::clone(price)),
         }

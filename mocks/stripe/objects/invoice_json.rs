@@ -3,8 +3,9 @@
 use serde::Serialize;
 
 use super::hash::{Optional, hash};
-use super::{Invoice, InvoiceStatus, RenderedObject};
+use super::{Invoice, InvoiceStatus, Liability, RenderedObject};
 use crate::mocks::stripe::ids::letters;
+use crate::mocks::stripe::pages;
 
 /// Returns the JSON of an invoice.
 pub(super) fn show<'s>(invoice: &'s Invoice, shown: &'s RenderedObject) -> impl Serialize + 's {
@@ -28,7 +29,13 @@ pub(super) fn show<'s>(invoice: &'s Invoice, shown: &'s RenderedObject) -> impl 
         attempt_count: invoice.attempt_count,
         attempted: invoice.attempted,
         auto_advance: invoice.auto_advance,
-        automatic_tax: AutomaticTax::OFF,
+        automatic_tax: hash!(AutomaticTax {
+            disabled_reason: (),
+            enabled: invoice.automatic_tax,
+            liability: Liability::of(invoice.automatic_tax),
+            provider: invoice.automatic_tax.then_some("stripe"),
+            status: invoice.automatic_tax.then_some("complete"),
+        }),
         automatically_finalizes_at: invoice.finalizes_at.filter(|_| invoice.status == InvoiceStatus::Draft),
         billing_reason: invoice.reason,
         collection_method: if invoice.sent {
@@ -48,7 +55,7 @@ pub(super) fn show<'s>(invoice: &'s Invoice, shown: &'s RenderedObject) -> impl 
         customer_phone: payer.phone.as_deref(),
         customer_shipping: payer.shipping.as_deref(),
         customer_tax_exempt: "none",
-        customer_tax_ids: [(); 0],
+        customer_tax_ids: &payer.tax_ids,
         default_payment_method: shown.link("default_payment_method", &invoice.default_method),
         default_source: (),
         default_tax_rates: [(); 0],
@@ -59,7 +66,11 @@ pub(super) fn show<'s>(invoice: &'s Invoice, shown: &'s RenderedObject) -> impl 
         ending_balance: sums.ending_balance,
         footer: invoice.footer.as_deref(),
         from_invoice: (),
-        hosted_invoice_url: page.as_ref().map(|page| format!("https://invoice.stripe.com/i/{page}")),
+        hosted_invoice_url: finalized.then(|| pages::url(
+            &invoice.pages.0,
+            &format!("invoices/{}", invoice.id),
+            &invoice.pages.1
+        )),
         invoice_pdf: page
             .as_ref()
             .map(|page| format!("https://pay.stripe.com/invoice/{page}/pdf")),
@@ -108,26 +119,6 @@ pub(super) fn show<'s>(invoice: &'s Invoice, shown: &'s RenderedObject) -> impl 
         total_taxes: [(); 0],
         webhooks_delivered_at: finalized.then_some(invoice.created),
     })
-}
-
-/// The `automatic_tax` of an invoice: always off, since taxes are not modelled.
-#[derive(Clone, Copy, Debug, Serialize)]
-pub(crate) struct AutomaticTax {
-    disabled_reason: (),
-    enabled: bool,
-    liability: (),
-    provider: (),
-    status: (),
-}
-
-impl AutomaticTax {
-    pub(crate) const OFF: Self = Self {
-        disabled_reason: (),
-        enabled: false,
-        liability: (),
-        provider: (),
-        status: (),
-    };
 }
 
 /// The issuer of an invoice.

@@ -36,6 +36,7 @@ impl ResourceType for InvoicePayment {
     const LINKS: &'static [(&'static str, LinkTarget)] = &[
         ("invoice", LinkTarget::One(ResourceKind::Invoice)),
         ("payment.payment_intent", LinkTarget::One(ResourceKind::PaymentIntent)),
+        ("payment", LinkTarget::Included),
     ];
 
     fn reference(&self, field: &str) -> Option<Arc<str>> {

@@ -15,6 +15,8 @@ pub(crate) struct Preferences {
     pub(crate) invoice_prefix: Text,
     pub(crate) locales: Vec<Box<str>>,
     pub(crate) tax_exempt: Option<&'static str>,
+    /// Oldest first.
+    pub(crate) tax_ids: Vec<std::sync::Arc<super::TaxId>>,
     pub(crate) custom_fields: Option<Vec<CustomField>>,
     pub(crate) footer: Text,
     pub(crate) rendering: Option<Rendering>,
@@ -102,7 +104,7 @@ impl Preferences {
 }
 
 impl CustomField {
-    fn read(params: &Params<'_>) -> StripeResult<Self> {
+    pub(crate) fn read(params: &Params<'_>) -> StripeResult<Self> {
         params.only("name value")?;
         Ok(Self {
             name: params.required("name")?.into(),

@@ -1,10 +1,11 @@
 //! Prices of products, one-time or recurring.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::hash::hash;
+use super::hash::{Optional, hash};
 use super::{Link, LinkTarget, RenderedObject, ResourceIdentity, ResourceKind, ResourceType};
 use crate::mocks::stripe::currency::Currency;
 use crate::mocks::stripe::decimal::Decimal;
@@ -115,7 +116,11 @@ impl Price {
 }
 
 impl ResourceType for Price {
-    const LINKS: &'static [(&'static str, LinkTarget)] = &[("product", LinkTarget::One(ResourceKind::Product))];
+    const LINKS: &'static [(&'static str, LinkTarget)] = &[
+        ("product", LinkTarget::One(ResourceKind::Product)),
+        ("currency_options", LinkTarget::Included),
+        ("tiers", LinkTarget::Nothing),
+    ];
 
     fn reference(&self, _: &str) -> Option<Arc<str>> {
         Some(Arc::clone(&self.product))
@@ -129,6 +134,15 @@ impl ResourceType for Price {
             billing_scheme: "per_unit",
             created: self.created,
             currency: self.currency,
+            currency_options: Optional(shown.expansion("currency_options").map(|_| {
+                let own = hash!(CurrencyOption {
+                    custom_unit_amount: (),
+                    tax_behavior: self.tax_behavior,
+                    unit_amount: self.unit.whole(),
+                    unit_amount_decimal: self.unit,
+                });
+                BTreeMap::from([(self.currency.code(), own)])
+            })),
             custom_unit_amount: (),
             livemode: false,
             lookup_key: self.lookup_key.as_deref(),

@@ -65,6 +65,7 @@ impl Product {
 impl ResourceType for Product {
     const LINKS: &'static [(&'static str, LinkTarget)] = &[
         ("default_price", LinkTarget::One(ResourceKind::Price)),
+        ("prices", LinkTarget::Nothing),
         ("tax_code", LinkTarget::Nothing),
     ];
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::ser::SerializeStruct as _;
 use serde::{Serialize, Serializer};
+use serde_json::{Value, json};
 
 use super::ObjectVersion;
 use crate::ledger::RenderBody;
@@ -23,7 +24,22 @@ pub(crate) enum Expanded {
     One(RenderedObject),
     Many(ListPage),
     Each(Vec<RenderedObject>),
+    /// A value that is no object of its own.
+    Value(Value),
+    /// Fields that are set in the object's JSON, beside its own or in their place.
+    Overrides(Vec<(&'static str, Override)>),
 }
+
+/// The value of a field that is set in an object's JSON.
+#[derive(Clone, Debug)]
+pub(crate) enum Override {
+    Given(Expanded),
+    /// The first value that the JSON has at one of these pointers.
+    CopyOf(&'static [&'static str]),
+}
+
+/// The name under which `Expanded::Overrides` stands among the expanded fields.
+const OVERRIDES: &str = "";
 
 /// A page of a list.
 #[derive(Clone, Debug)]
@@ -62,6 +78,25 @@ pub(crate) enum Links<'s> {
 }
 
 impl RenderedObject {
+    /// Sets fields in the object's JSON.
+    pub(crate) fn with_overrides(mut self, mut fields: Vec<(&'static str, Override)>) -> Self {
+        if fields.is_empty() {
+            return self;
+        }
+        let mut expanded = self.expanded.take().map(Vec::from).unwrap_or_default();
+        match expanded.iter_mut().find(|(name, _)| *name == OVERRIDES) {
+            Some((_, Expanded::Overrides(earlier))) => earlier.append(&mut fields),
+            _ => expanded.push((OVERRIDES, Expanded::Overrides(fields))),
+        }
+        self.expanded = Some(expanded.into());
+        self
+    }
+
+    /// Sets one field in the object's JSON.
+    pub(crate) fn with_value(self, field: &'static str, value: Value) -> Self {
+        self.with_overrides(vec![(field, Override::Given(Expanded::Value(value)))])
+    }
+
     /// Returns the JSON of an optional reference.
     pub(crate) fn link<'s>(&'s self, field: &str, id: &'s Option<Arc<str>>) -> Link<'s> {
         match (self.expansion(field), id) {
@@ -90,6 +125,25 @@ impl RenderedObject {
     pub(crate) fn expansion(&self, field: &str) -> Option<&Expanded> {
         let expanded = self.expanded.as_deref().unwrap_or_default();
         expanded.iter().find(|(name, _)| *name == field).map(|(_, e)| e)
+    }
+}
+
+/// An object's own JSON, without its overrides.
+pub(super) struct OwnJson<'s>(pub(super) &'s RenderedObject);
+
+impl Serialize for RenderedObject {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Some(Expanded::Overrides(fields)) = self.expansion(OVERRIDES) else {
+            return OwnJson(self).serialize(serializer);
+        };
+        let mut json = json!(OwnJson(self));
+        for (name, field) in fields {
+            json[*name] = match field {
+                Override::Given(value) => json!(value),
+                Override::CopyOf(pointers) => json!(pointers.iter().find_map(|pointer| json.pointer(pointer))),
+            };
+        }
+        json.serialize(serializer)
     }
 }
 
@@ -129,6 +183,8 @@ impl Serialize for Expanded {
             Self::One(shown) => shown.serialize(serializer),
             Self::Many(page) => page.serialize(serializer),
             Self::Each(shown) => serializer.collect_seq(shown),
+            Self::Value(value) => value.serialize(serializer),
+            Self::Overrides(_) => serializer.serialize_none(),
         }
     }
 }

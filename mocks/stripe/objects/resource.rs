@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use serde::{Serialize, Serializer};
 
+use super::rendered::OwnJson;
 use super::{
-    Account, Adjustment, BalanceChange, BalanceSummary, BalanceTransaction, Charge, CountrySpec, Coupon, Customer,
-    Deleted, Discount, Dispute, Event, Invoice, InvoiceItem, InvoiceLine, InvoicePayment, Meter, MeterEvent,
-    MeterEventV2, PaymentIntent, PaymentMethod, PaymentSource, Payout, Price, PricePlan, Product, PromotionCode,
-    Refund, RenderedObject, Secret, Session, SessionLine, Setup, SourceObject, Subscription, SubscriptionItem,
-    TestClock, Token, Transfer, TransferReversal, WebhookEndpoint,
+    Account, Adjustment, BalanceChange, BalanceSummary, BalanceTransaction, Breakdown, Charge, CountrySpec, Coupon,
+    Customer, Deleted, Discount, Dispute, Event, Invoice, InvoiceItem, InvoiceLine, InvoicePayment, Meter, MeterEvent,
+    MeterEventV2, PaymentIntent, PaymentLink, PaymentMethod, PaymentSource, Payout, PortalConfiguration, PortalSession,
+    Price, PricePlan, Product, PromotionCode, Refund, RenderedObject, Secret, Session, SessionLine, Setup,
+    SourceObject, Subscription, SubscriptionItem, TaxId, TestClock, Token, Transfer, TransferReversal, WebhookEndpoint,
 };
 use crate::store::{Object, Retention, Tx};
 
@@ -74,6 +75,8 @@ pub(crate) enum LinkTarget {
     Many(ResourceKind),
     /// An array of objects, by their ids.
     Each(ResourceKind),
+    /// A field that is shown only if it is expanded, and refers to no other object.
+    Included,
     /// An object that is not modelled. Expanding it is allowed, and leaves the field as it is.
     Nothing,
 }
@@ -124,8 +127,11 @@ stored! {
     Meter: "stripe.meters", "billing.meter", "meter";
     MeterEvent: "stripe.meter_events", "billing.meter_event", "meter event";
     PaymentIntent: "stripe.payment_intents", "payment_intent", "payment_intent";
+    PaymentLink: "stripe.payment_links", "payment_link", "payment link";
     PaymentMethod: "stripe.payment_methods", "payment_method", "PaymentMethod";
     Payout: "stripe.payouts", "payout", "payout";
+    PortalConfiguration: "stripe.portal_configurations", "billing_portal.configuration", "configuration";
+    PortalSession: "stripe.portal_sessions", "billing_portal.session", "billing portal session";
     Price: "stripe.prices", "price", "price";
     Product: "stripe.products", "product", "product";
     PromotionCode: "stripe.promotion_codes", "promotion_code", "promotion code";
@@ -135,6 +141,7 @@ stored! {
     SourceObject: "stripe.sources", "source", "source";
     Subscription: "stripe.subscriptions", "subscription", "subscription";
     SubscriptionItem: "stripe.subscription_items", "subscription_item", "subscription_item";
+    TaxId: "stripe.tax_ids", "tax_id", "tax id";
     TestClock: "stripe.test_clocks", "test_helpers.test_clock", "test clock";
     Token: "stripe.tokens", "token", "token";
     Transfer: "stripe.transfers", "transfer", "transfer";
@@ -215,9 +222,9 @@ macro_rules! resources {
             }
         })*
 
-        impl Serialize for RenderedObject {
+        impl Serialize for OwnJson<'_> {
             fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-                match &self.thing { $(ObjectVersion::$name(object) => object.show(self).serialize(serializer)),* }
+                match &self.0.thing { $(ObjectVersion::$name(object) => object.show(self.0).serialize(serializer)),* }
             }
         }
     };
@@ -226,6 +233,7 @@ macro_rules! resources {
 resources! {
     Account: Account,
     Balance: BalanceSummary,
+    Breakdown: Breakdown,
     Card: PaymentSource,
     Charge: Charge,
     CountrySpec: &'static CountrySpec,
@@ -245,11 +253,14 @@ resources! {
     MeterEvent: MeterEvent,
     MeterEventAdjustment: Adjustment,
     MeterEventV2: MeterEventV2,
+    PaymentLink: PaymentLink,
     PaymentMethod: PaymentMethod,
     BalanceTransaction: BalanceTransaction,
     BalanceChange: BalanceChange,
     Payout: Payout,
     Plan: PricePlan,
+    PortalConfiguration: PortalConfiguration,
+    PortalSession: PortalSession,
     Price: Price,
     Product: Product,
     PromotionCode: PromotionCode,
@@ -261,25 +272,11 @@ resources! {
     Source: SourceObject,
     Subscription: Subscription,
     SubscriptionItem: SubscriptionItem,
+    TaxId: TaxId,
     TestClock: TestClock,
     Token: Token,
     Transfer: Transfer,
     TransferReversal: TransferReversal,
-}
-
-impl ResourceKind {
-    /// Finds the link at the beginning of a path. Returns its name, its target and the rest of the path.
-    pub(crate) fn link(self, path: &str) -> Option<(&'static str, LinkTarget, &str)> {
-        self.links().iter().find_map(|(name, target)| {
-            let rest = path.strip_prefix(name)?;
-            let rest = match rest.strip_prefix('.') {
-                Some(rest) if !rest.is_empty() => rest,
-                _ if rest.is_empty() => rest,
-                _ => return None,
-            };
-            Some((*name, *target, rest))
-        })
-    }
 }
 
 impl ObjectVersion {

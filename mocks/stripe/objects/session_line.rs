@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::hash::hash;
+use super::hash::{Optional, hash};
 use super::{LinkTarget, Price, RenderedObject, ResourceIdentity, ResourceKind, ResourceType};
 use crate::mocks::stripe::metadata::Metadata;
 
@@ -21,7 +21,11 @@ pub(crate) struct SessionLine {
 }
 
 impl ResourceType for SessionLine {
-    const LINKS: &'static [(&'static str, LinkTarget)] = &[("price", LinkTarget::One(ResourceKind::Price))];
+    const LINKS: &'static [(&'static str, LinkTarget)] = &[
+        ("price", LinkTarget::One(ResourceKind::Price)),
+        ("discounts", LinkTarget::Nothing),
+        ("taxes", LinkTarget::Included),
+    ];
     const ALWAYS_EXPANDED: &'static [&'static str] = &["price"];
 
     fn reference(&self, _: &str) -> Option<Arc<str>> {
@@ -42,6 +46,7 @@ impl ResourceType for SessionLine {
             metadata: &self.metadata,
             price: shown.link_to("price", &self.price.id),
             quantity: self.quantity,
+            taxes: Optional(shown.expansion("taxes")),
         })
     }
 }

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::hash::{Optional, hash};
+use super::hash::{Either, Optional, hash};
 use super::payment_types::ManagedPayments;
 use super::{
-    Expanded, Issuer, LinkTarget, ObjectVersion, Period, Price, RenderedObject, ResourceIdentity, ResourceKind,
-    ResourceType, TrialSettings,
+    Expanded, Issuer, Liability, LinkTarget, ObjectVersion, Period, Price, RenderedObject, ResourceIdentity,
+    ResourceKind, ResourceType, TrialSettings,
 };
 use crate::mocks::stripe::currency::Currency;
 use crate::mocks::stripe::metadata::Metadata;
@@ -22,6 +22,9 @@ pub(crate) struct Subscription {
     pub(crate) status: SubscriptionStatus,
     pub(crate) currency: Currency,
     pub(crate) items: Vec<Arc<str>>,
+    /// The items as the latest event showed them; `None` while the subscription is being created.
+    pub(crate) reported_items: Option<Vec<Arc<SubscriptionItem>>>,
+    pub(crate) automatic_tax: bool,
     /// The time from which the billing periods are counted.
     pub(crate) anchor: i64,
     pub(crate) period: Period,
@@ -128,6 +131,8 @@ impl ResourceType for Subscription {
         ("test_clock", LinkTarget::One(ResourceKind::TestClock)),
         ("application", LinkTarget::Nothing),
         ("default_source", LinkTarget::Nothing),
+        ("default_tax_rates", LinkTarget::Nothing),
+        ("plan", LinkTarget::One(ResourceKind::Plan)),
         ("on_behalf_of", LinkTarget::Nothing),
         ("schedule", LinkTarget::Nothing),
     ];
@@ -137,6 +142,10 @@ impl ResourceType for Subscription {
         match field {
             "customer" => Some(Arc::clone(&self.customer)),
             "default_payment_method" => self.default_method.clone(),
+            "plan" => match self.reported_items.as_deref()? {
+                [only] => Some(Arc::clone(&only.price.id)),
+                _ => None,
+            },
             "latest_invoice" => self.latest_invoice.clone(),
             "pending_setup_intent" => self.setup.clone(),
             _ => self.clock.clone(),
@@ -170,8 +179,8 @@ impl ResourceType for Subscription {
             application_fee_percent: (),
             automatic_tax: hash!(Tax {
                 disabled_reason: (),
-                enabled: false,
-                liability: (),
+                enabled: self.automatic_tax,
+                liability: Liability::of(self.automatic_tax),
             }),
             billing_cycle_anchor: self.anchor,
             billing_cycle_anchor_config: (),
@@ -234,7 +243,7 @@ impl ResourceType for Subscription {
                 expires_at,
                 ..PendingUpdate::default()
             }),
-            plan: Optional(only_item.map(|item| item.price.plan())),
+            plan: Optional(only_item.map(|item| item.plan(shown))),
             quantity: Optional(only_item.map(|item| item.quantity)),
             schedule: (),
             start_date: self.created,
@@ -248,9 +257,18 @@ impl ResourceType for Subscription {
     }
 }
 
+impl SubscriptionItem {
+    /// Returns the item's price as a plan, with what is expanded inside the field `plan` of `shown`.
+    fn plan<'s>(&'s self, shown: &'s RenderedObject) -> impl Serialize + 's {
+        let expanded = shown.expansion("plan");
+        expanded.map_or_else(|| Either::Other(self.price.plan()), Either::One)
+    }
+}
+
 impl ResourceType for SubscriptionItem {
     const LINKS: &'static [(&'static str, LinkTarget)] = &[
         ("discounts", LinkTarget::Each(ResourceKind::Discount)),
+        ("plan", LinkTarget::One(ResourceKind::Plan)),
         ("price", LinkTarget::One(ResourceKind::Price)),
     ];
     const ALWAYS_EXPANDED: &'static [&'static str] = &["price"];
@@ -274,7 +292,7 @@ impl ResourceType for SubscriptionItem {
             current_trial: (),
             discounts: shown.links("discounts", &self.discounts),
             metadata: &self.metadata,
-            plan: self.price.plan(),
+            plan: self.plan(shown),
             price: shown.link_to("price", &self.price.id),
             quantity: self.quantity,
             subscription: &self.subscription,

@@ -10,6 +10,7 @@ use crate::mocks::stripe::error::{StripeError, StripeResult};
 use crate::mocks::stripe::objects::{
     ObjectVersion, PaymentIntent, PaymentMethod, ResourceKind, Setup, SetupStatus, Status,
 };
+use crate::mocks::stripe::pages;
 use crate::mocks::stripe::routes::{
     StripeRoute,
     Verb::{Get, Post},
@@ -35,14 +36,9 @@ pub(crate) static ROUTES: &[StripeRoute] = &[
         &["setup_intent_authenticate"], PARAMS, setup).keyless(),
 ];
 
-/// Returns the URL of the authentication page, on the host of the request.
+/// Returns the URL of the authentication page.
 pub(crate) fn page_url(context: &Context<'_, '_>, what: &str, id: &str) -> Box<str> {
-    let (url, account) = (context.base_url, context.tx.partition());
-    let account = match &**account {
-        "" => String::new(),
-        account => format!("?account={account}"),
-    };
-    format!("{url}/v1/test_helpers/{what}/{id}/authenticate{account}").into()
+    context.page_url(&format!("{what}/{id}/authenticate")).into()
 }
 
 /// Authenticates a payment, or fails the authentication. With automatic confirmation the card is charged at once; a decline of that
@@ -166,20 +162,5 @@ fn return_url_with_result(return_url: &str, what: &str, id: &str, secret: &str, 
 }
 
 fn page(what: &str, id: &str, status: &str, has_return_url: bool) -> OperationResult {
-    let buttons = if status == Status::RequiresAction.as_str() {
-        "<button name=\"result\" value=\"succeed\">Authenticate</button>\n\
-         <button name=\"result\" value=\"fail\">Fail authentication</button>"
-    } else {
-        "<p>Nothing is asked of you any more.</p>"
-    };
-    let redirect = if has_return_url {
-        "<input type=\"hidden\" name=\"redirect\" value=\"true\">\n"
-    } else {
-        ""
-    };
-    OperationResult::Html(format!(
-        "<!doctype html>\n<html lang=\"en\">\n<head><meta charset=\"utf-8\"><title>3D Secure test page</title></head>\n<body>\n\
-         <h1>3D Secure test page</h1>\n<p>{id} is {what}; its status is {status}.</p>\n\
-         <form method=\"post\">\n{redirect}{buttons}\n</form>\n</body>\n</html>\n"
-    ))
+    OperationResult::Html(pages::authentication(what, id, status, has_return_url))
 }

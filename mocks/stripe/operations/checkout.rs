@@ -17,14 +17,14 @@ use crate::mocks::stripe::routes::{
     row,
 };
 
-use super::checkout_complete;
 use super::checkout_terms as terms;
+use super::{checkout_complete, checkout_options};
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
     row(Post, "/v1/checkout/sessions", "checkout_sessions.create", ResourceKind::Session, &["checkout_session"],
-        &["allowed_payment_method_types"], create),
-    row(Get, "/v1/checkout/sessions", "checkout_sessions.list", ResourceKind::Session, &[], &[], list).listing(),
+        &["allowed_payment_method_types", "custom_fields"], create),
+    row(Get, "/v1/checkout/sessions", "checkout_sessions.list", ResourceKind::Session, &[], &["payment_link"], list).listing(),
     row(Get, "/v1/checkout/sessions/{id}", "checkout_sessions.retrieve", ResourceKind::Session, &[], &[], retrieve),
     row(Post, "/v1/checkout/sessions/{id}", "checkout_sessions.update", ResourceKind::Session, &["checkout_session_update"], &[], update),
     row(Post, "/v1/checkout/sessions/{id}/expire", "checkout_sessions.expire", ResourceKind::Session, &["checkout_session_expire"], &[], expire),
@@ -33,33 +33,33 @@ pub(crate) static ROUTES: &[StripeRoute] = &[
     row(Get, "/v1/test_helpers/checkout/sessions/{id}/complete", "checkout_sessions.page", ResourceKind::Session, &[],
         &["account$"], checkout_complete::show).keyless(),
     row(Post, "/v1/test_helpers/checkout/sessions/{id}/complete", "checkout_sessions.complete", ResourceKind::Session,
-        &["checkout_session_complete", "charge"], &["account$", "email$", "name$", "payment_method$", "redirect?"],
+        &["checkout_session_complete", "charge"], &["account$", "address{}", "custom_fields{}", "email$", "name$", "payment_method$", "redirect?", "tax_id{}"],
         checkout_complete::complete).keyless(),
-];
-
-/// Parameters that are accepted only if they do not enable their feature.
-const SWITCHES: [&str; 5] = [
-    "adaptive_pricing",
-    "automatic_tax",
-    "invoice_creation",
-    "managed_payments",
-    "tax_id_collection",
 ];
 
 pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();
-    for name in SWITCHES.into_iter().filter(|name| params.has(name)) {
-        let feature = params.nested(name)?.ok_or_else(|| StripeError::missing(name))?;
-        if feature.boolean("enabled")? == Some(true) {
-            return Err(feature.unmodelled("enabled"));
-        }
-    }
     let mode = match params.one_of("mode", &["payment", "setup", "subscription"])? {
         None => return Err(StripeError::missing("mode")),
         Some("payment") => SessionMode::Payment,
         Some("setup") => SessionMode::Setup,
         Some(_) => SessionMode::Subscription,
     };
+    let mut session = read(context, mode)?;
+    terms::urls(&mut session, &params)?;
+    terms::lines(context, &mut session, &params, context.now())?;
+    let session = open(context, session);
+    context.tx.effect("checkout_session", &session.id);
+    Ok(OperationResult::One(ObjectVersion::Session(session)))
+}
+
+pub(super) fn new_id(context: &mut Context<'_, '_>) -> Arc<str> {
+    format!("cs_test_{}", context.new_id("").trim_start_matches('_')).into()
+}
+
+/// Parses a session without its URLs and its lines.
+pub(super) fn read(context: &mut Context<'_, '_>, mode: SessionMode) -> StripeResult<Session> {
+    let params = context.params.clone();
     let now = context.now();
     let customer = match (params.text("customer")?, params.has("customer_email")) {
         (Some(_), true) => {
@@ -69,8 +69,7 @@ pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
         (Some(id), false) => Some(context.customer(id, "customer")?),
         (None, _) => None,
     };
-    let id: Arc<str> = format!("cs_test_{}", context.new_id("").trim_start_matches('_')).into();
-    let mut session = Session {
+    let session = Session {
         created: now,
         expires_at: terms::expiry(&params, now)?,
         mode,
@@ -94,6 +93,7 @@ pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
         subtotal: 0,
         total: 0,
         discount: None,
+        redeemed: None,
         allow_promotion_codes: params.boolean("allow_promotion_codes")?,
         locale: params.text("locale")?.map(Into::into),
         submit_type: params.one_of("submit_type", &["auto", "book", "donate", "pay", "subscribe"])?,
@@ -102,12 +102,26 @@ pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
         setup: None,
         subscription: None,
         terms: Arc::new(terms::terms(&params, mode)?),
+        options: Arc::new(checkout_options::read(&params, mode)?),
+        payment_link: None,
         metadata: Metadata::read(&params)?,
-        id,
+        id: new_id(context),
     };
-    terms::urls(&mut session, &params)?;
-    session.page = (session.ui_mode == "hosted_page").then(|| checkout_complete::page_url(context, &session.id));
-    terms::lines(context, &mut session, &params, now)?;
+    if session.options.invoice.is_some() && session.terms.manual {
+        let message = "Post-payment invoice creation does not support `payment_intent_data[capture_method]=manual`.";
+        return Err(StripeError::invalid(message).param("invoice_creation"));
+    }
+    Ok(session)
+}
+
+/// Stores a new session, and schedules its expiry.
+pub(super) fn open(context: &mut Context<'_, '_>, mut session: Session) -> Arc<Session> {
+    let page = || {
+        context
+            .page_url(&format!("checkout/sessions/{}/complete", session.id))
+            .into()
+    };
+    session.page = (session.ui_mode == "hosted_page").then(page);
     let at = OffsetDateTime::from_unix_timestamp(session.expires_at);
     if let Ok(at) = at {
         context.schedule_work(
@@ -115,9 +129,7 @@ pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
             WorkKind::Billing(BillingTask::ExpireSession(Arc::clone(&session.id))),
         );
     }
-    let session = context.tx.put(session);
-    context.tx.effect("checkout_session", &session.id);
-    Ok(OperationResult::One(ObjectVersion::Session(session)))
+    context.tx.put(session)
 }
 
 pub(crate) fn retrieve(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
@@ -165,6 +177,7 @@ pub(crate) fn list(context: &mut Context<'_, '_>) -> StripeResult<OperationResul
     };
     let intent = params.text("payment_intent")?;
     let subscription = params.text("subscription")?;
+    let link = params.text("payment_link")?;
     let status = params.one_of("status", &["complete", "expired", "open"])?;
     let keep = |s: &Session| {
         let buyer_email = s
@@ -177,6 +190,7 @@ pub(crate) fn list(context: &mut Context<'_, '_>) -> StripeResult<OperationResul
             && email.is_none_or(|email| buyer_email == Some(email))
             && intent.is_none_or(|id| s.intent.as_deref() == Some(id))
             && subscription.is_none_or(|id| s.subscription.as_deref() == Some(id))
+            && link.is_none_or(|id| s.payment_link.as_deref() == Some(id))
             && status.is_none_or(|status| s.status.as_str() == status)
     };
     page(context, ResourceKind::Session, keep, ObjectVersion::Session)

@@ -6,79 +6,55 @@
 use std::sync::Arc;
 
 use crate::mocks::stripe::billing::discounts::{self, ChosenDiscounts};
-use crate::mocks::stripe::billing::{collect, schedule};
+use crate::mocks::stripe::billing::{collect, post_payment, schedule};
 use crate::mocks::stripe::cards::CardBehavior;
 use crate::mocks::stripe::context::{Context, OperationResult};
 use crate::mocks::stripe::due::{self, WorkKind};
 use crate::mocks::stripe::error::{StripeError, StripeResult};
+use crate::mocks::stripe::expand::shown;
 use crate::mocks::stripe::metadata::Metadata;
 use crate::mocks::stripe::objects::{
-    BillingTask, CaptureMethod, Customer, DiscountOwner, IntentTerms, ObjectVersion, PaymentIntent, PaymentMethod,
-    PaymentTypes, ResourceKind, Session, SessionBuyer, SessionLine, SessionMode, SessionStatus, Setup, SetupStatus,
-    Status, Subscription,
+    BillingTask, CaptureMethod, Charge, Customer, DiscountOwner, IntentTerms, Invoice, ObjectVersion, PaymentIntent,
+    PaymentMethod, PaymentTypes, ResourceKind, Session, SessionLine, SessionMode, SessionStatus, Setup, SetupStatus,
+    Status,
 };
+use crate::mocks::stripe::pages;
 
 use super::checkout::{check_open, find_by_path};
+use super::checkout_buyer::{self, customer};
 use super::confirm::{CustomerPresence, confirm};
 use super::payment_methods::{self, attached};
 use super::setup_intents;
 use super::subscription_terms::{ExtraInvoiceItem, NewItem};
 use super::subscriptions::{self, NewSubscription};
 
-/// Returns the URL of the checkout page, on the host of the request.
-pub(crate) fn page_url(context: &Context<'_, '_>, id: &str) -> Arc<str> {
-    let (url, account) = (context.base_url, context.tx.partition());
-    let account = match &**account {
-        "" => String::new(),
-        account => format!("?account={account}"),
-    };
-    format!("{url}/v1/test_helpers/checkout/sessions/{id}/complete{account}").into()
-}
-
 /// Shows the checkout page.
 pub(crate) fn show(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let session = find_by_path(context)?;
-    let amount = session
-        .currency
-        .map_or(String::new(), |currency| format!(" {}", currency.show(session.total)));
-    let (id, status) = (&session.id, session.status.as_str());
-    let form = if session.status == SessionStatus::Open {
-        "<form method=\"post\">\n<input type=\"hidden\" name=\"redirect\" value=\"true\">\n\
-         <label>Email <input name=\"email\" value=\"customer@example.com\"></label>\n\
-         <label>Payment method <input name=\"payment_method\" value=\"pm_card_visa\"></label>\n\
-         <button>Complete</button>\n</form>"
-    } else {
-        "<p>Nothing is asked of you any more.</p>"
-    };
-    Ok(OperationResult::Html(format!(
-        "<!doctype html>\n<html lang=\"en\">\n<head><meta charset=\"utf-8\"><title>Checkout test page</title></head>\n<body>\n\
-         <h1>Checkout test page</h1>\n<p>{id}{amount}; its status is {status}.</p>\n{form}\n</body>\n</html>\n"
-    )))
+    Ok(OperationResult::Html(pages::checkout(context.tx, &session, None)))
 }
 
-/// Completes a session.
+/// Completes a session, and sends a browser on to the application.
 pub(crate) fn complete(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
+    let redirects = context.params.boolean("redirect")?.unwrap_or(false);
+    let session = pay_session(context, &*find_by_path(context)?)?;
+    match session.url_after_payment().filter(|_| redirects) {
+        Some(url) => Ok(OperationResult::Redirect(url)),
+        None => Ok(OperationResult::One(ObjectVersion::Session(session))),
+    }
+}
+
+/// Completes a session with the buyer's entries in the request.
+pub(super) fn pay_session(context: &mut Context<'_, '_>, before: &Session) -> StripeResult<Arc<Session>> {
     let params = context.params.clone();
-    let redirects = params.boolean("redirect")?.unwrap_or(false);
-    let before = find_by_path(context)?;
-    check_open(&before, "completed")?;
-    let card = params.text("payment_method")?.unwrap_or("pm_card_visa");
+    check_open(before, "completed")?;
+    let card = params.entered("payment_method")?.unwrap_or("pm_card_visa");
     let method = context.method(card, "payment_method")?;
     let customer = before.customer.as_ref().or(method.customer.as_ref());
     payment_methods::check_owner(context, &method, customer, ResourceKind::PaymentIntent, "")?;
     payment_methods::check_reusable(&method)?;
-    let mut session = Session::clone(&before);
-    let customer = before.customer.as_deref().and_then(|id| context.tx.get::<Customer>(id));
-    let email = params
-        .text("email")?
-        .map(Into::into)
-        .or_else(|| before.customer_email.clone());
-    let email = email.or_else(|| customer.as_ref().and_then(|customer| customer.email.clone()));
-    let name = params
-        .text("name")?
-        .map(Into::into)
-        .or_else(|| customer.as_ref().and_then(|customer| customer.name.clone()));
-    session.buyer = Some(Box::new(SessionBuyer { email, name }));
+    let mut session = before.clone();
+    session.buyer = Some(Box::new(checkout_buyer::read(context, before)?));
     match session.mode {
         SessionMode::Payment => pay(context, &mut session, method)?,
         SessionMode::Setup => set_up(context, &mut session, method)?,
@@ -92,39 +68,34 @@ pub(crate) fn complete(context: &mut Context<'_, '_>) -> StripeResult<OperationR
     let session = context.tx.put(session);
     context.tx.effect("checkout_session_complete", &session.id);
     context.event("checkout.session.completed", Arc::clone(&session));
-    match (redirects, session.success_url.as_deref()) {
-        (true, Some(to)) => Ok(OperationResult::Redirect(
-            to.replace("{CHECKOUT_SESSION_ID}", &session.id),
-        )),
-        _ => Ok(OperationResult::One(ObjectVersion::Session(session))),
-    }
+    report_balance_transaction(context, &session);
+    Ok(session)
 }
 
-/// Finds the session's customer, or creates it from the buyer's details.
-fn customer(context: &mut Context<'_, '_>, session: &mut Session) -> StripeResult<Arc<Customer>> {
-    if let Some(id) = &session.customer {
-        return context.customer(id, "customer");
+/// Creates the `charge.updated` that follows a Checkout payment at Stripe, where the balance transaction comes late.
+fn report_balance_transaction(context: &mut Context<'_, '_>, session: &Session) {
+    let charge = (session.intent.as_deref()).and_then(|id| context.tx.get::<PaymentIntent>(id)?.charge.clone());
+    if let Some(charge) = charge
+        .and_then(|id| context.tx.get::<Charge>(&id))
+        .filter(|charge| charge.captured)
+    {
+        let before = shown(context.tx, Arc::clone(&charge)).with_value("balance_transaction", serde_json::Value::Null);
+        context.changed_from("charge.updated", before, charge);
     }
-    let mut customer = Customer::new(context.new_id("cus_"), context.now());
-    if let Some(SessionBuyer { email, name }) = session.buyer.as_deref() {
-        (customer.email, customer.name) = (email.clone(), name.clone());
-    }
-    let customer = context.tx.put(customer);
-    context.event("customer.created", Arc::clone(&customer));
-    session.customer = Some(Arc::clone(&customer.id));
-    Ok(customer)
 }
 
 /// Pays for a session with a payment intent. After a decline the intent stays, so that another card can be tried.
 fn pay(context: &mut Context<'_, '_>, session: &mut Session, method: PaymentMethod) -> StripeResult<()> {
     let terms = Arc::clone(&session.terms);
-    if session.creates_customer || terms.setup_future_usage.is_some() {
+    let needs_customer = terms.setup_future_usage.is_some() || session.options.invoice.is_some();
+    // A customer who was deleted in the meantime does not stop a plain payment.
+    let has_customer = (session.customer.as_deref()).is_some_and(|id| context.customer(id, "customer").is_ok());
+    if session.creates_customer || needs_customer || has_customer {
         customer(context, session)?;
     }
     if session.total == 0 {
         session.paid = true;
-        redeem(context, session);
-        return Ok(());
+        return settle(context, session);
     }
     let existing = session
         .intent
@@ -150,8 +121,7 @@ fn pay(context: &mut Context<'_, '_>, session: &mut Session, method: PaymentMeth
     match confirm(context, intent, Some(method), CustomerPresence::ON_SESSION) {
         Ok(intent) => {
             session.paid = intent.status == Status::Succeeded;
-            redeem(context, session);
-            Ok(())
+            settle(context, session)
         }
         Err(failure) => {
             if failure.charge.is_some() {
@@ -217,10 +187,16 @@ fn chosen(session: &Session) -> Vec<ChosenDiscounts> {
     chosen.collect()
 }
 
-fn redeem(context: &mut Context<'_, '_>, session: &Session) {
+/// Redeems the discount of a one-time payment, and creates its invoice.
+fn settle(context: &mut Context<'_, '_>, session: &mut Session) -> StripeResult<()> {
     let owner = DiscountOwner::Session(Arc::clone(&session.id));
     let now = context.now();
-    discounts::redeem(context, chosen(session), &owner, session.customer.as_ref(), now);
+    session.redeemed = discounts::redeem(context, chosen(session), &owner, session.customer.as_ref(), now).pop();
+    if let (Some(data), Some(customer)) = (&session.options.invoice, &session.customer) {
+        let customer = context.customer(customer, "customer")?;
+        session.invoice = Some(post_payment::invoice(context, session, &customer, data));
+    }
+    Ok(())
 }
 
 fn set_up(context: &mut Context<'_, '_>, session: &mut Session, method: PaymentMethod) -> StripeResult<()> {
@@ -265,8 +241,10 @@ fn subscribe(context: &mut Context<'_, '_>, session: &mut Session, method: Payme
         context.tx.discard();
         return Err(failure.plain());
     }
-    let subscription = context.tx.get::<Subscription>(&id).expect("it was just put");
+    let subscription = subscriptions::finish_creation(context, &id);
     session.invoice = subscription.latest_invoice.clone();
+    let invoice = session.invoice.as_deref().and_then(|id| context.tx.get::<Invoice>(id));
+    session.redeemed = invoice.and_then(|invoice| invoice.discounts.first().cloned());
     session.subscription = Some(id);
     session.paid = true;
     Ok(())
@@ -304,6 +282,8 @@ fn plan(
         }
     }
     let mut subscription = subscriptions::blank(context, customer, &items, session.terms.trial(now), now);
+    subscription.automatic_tax = session.options.automatic_tax;
+    subscription.flexible = !session.terms.is_classic;
     subscription.default_method = Some(Arc::clone(method));
     subscription.description.clone_from(&session.terms.description);
     subscription.metadata = session.terms.metadata.clone();

@@ -15,7 +15,7 @@ use super::prices::{self, AllowedPriceType};
 
 const MOST_LINES: usize = 100;
 const HOUR: i64 = 3600;
-const DAY: i64 = 24 * HOUR;
+pub(super) const DAY: i64 = 24 * HOUR;
 
 pub(super) fn expiry(params: &Params<'_>, now: i64) -> StripeResult<i64> {
     let at = params.integer("expires_at")?.unwrap_or(now + DAY);
@@ -44,18 +44,7 @@ pub(super) fn urls(session: &mut Session, params: &Params<'_>) -> StripeResult<(
         ("cancel_url", &mut session.cancel_url),
         ("return_url", &mut session.return_url),
     ] {
-        let Some(url) = params.text(name)? else {
-            continue;
-        };
-        let parsed = url.parse::<http::Uri>();
-        let with_example_id = url.replace("{CHECKOUT_SESSION_ID}", "id").parse::<http::Uri>();
-        let is_valid = parsed
-            .or(with_example_id)
-            .is_ok_and(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
-        if !is_valid {
-            return Err(StripeError::invalid("Not a valid URL").code("url_invalid").param(name));
-        }
-        *field = Some(url.into());
+        *field = params.url(name)?.map(Into::into);
     }
     let (needed, forbidden): (&str, &[&str]) = match session.ui_mode {
         "hosted_page" => ("success_url", &["return_url"]),
@@ -270,6 +259,7 @@ fn for_subscription(terms: &mut SessionTerms, given: &Params<'_>) -> StripeResul
         "billing_mode description invoice_settings metadata proration_behavior trial_end trial_period_days \
          trial_settings",
     )?;
+    terms.is_classic = !super::subscription_terms::flexible(given)?;
     terms.trial_days = given.amount("trial_period_days")?;
     terms.trial_end = given.integer("trial_end")?;
     if terms.trial_days.is_some() && terms.trial_end.is_some() {

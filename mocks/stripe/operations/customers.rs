@@ -18,7 +18,7 @@ use crate::mocks::stripe::routes::{
 };
 use crate::mocks::stripe::search::{SEARCH, search};
 
-use super::{customer_sources, payment_methods};
+use super::{customer_sources, payment_methods, tax_ids};
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
@@ -55,9 +55,13 @@ pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
         set_default_method(context, &mut customer, &params, None)?;
     }
     let source = customer_sources::replace_default(context, &mut customer, &params)?;
-    let customer = context.tx.put(customer);
     context.tx.effect("customer", &customer.id);
-    context.event("customer.created", Arc::clone(&customer));
+    context.event("customer.created", Arc::new(customer.clone()));
+    for given in params.hashes("tax_id_data")? {
+        given.only("type value")?;
+        tax_ids::add(context, &mut customer, tax_ids::read(&given)?)?;
+    }
+    let customer = context.tx.put(customer);
     if let Some(source) = source {
         context.event("customer.source.created", source);
     }

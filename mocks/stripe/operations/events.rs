@@ -16,7 +16,7 @@ pub(crate) static ROUTES: &[StripeRoute] = &[
     row(Get, "/v1/events", "events.list", ResourceKind::Event, &[],
         &["created{}#", "delivery_success?", "ending_before$", "limit#", "starting_after$", "type$", "types[]"], list).listing(),
     row(Get, "/v1/events/{id}", "events.retrieve", ResourceKind::Event, &[], &[], retrieve),
-    row(Post, "/v1/events/{id}/retry", "events.retry", ResourceKind::Event, &["event_retry"], &["webhook_endpoint$"], retry),
+    row(Post, "/v1/events/{id}/retry", "events.retry", ResourceKind::Event, &["event_retry"], &["for_stripecli?", "webhook_endpoint$"], retry),
 ];
 
 /// The largest number of types in a request.

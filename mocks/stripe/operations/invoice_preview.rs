@@ -10,14 +10,28 @@ use crate::mocks::stripe::objects::{
     DiscountOwner, Invoice, ObjectVersion, Period, ResourceKind, Subscription, SubscriptionStatus,
 };
 use crate::mocks::stripe::params::Params;
-use crate::mocks::stripe::routes::{StripeRoute, Verb::Post, row};
+use crate::mocks::stripe::routes::{
+    StripeRoute,
+    Verb::{Get, Post},
+    row,
+};
+use crate::mocks::stripe::versions::BASIL;
 
 use super::{invoiceitems, subscription_terms as terms, subscription_update, subscriptions};
 
 #[rustfmt::skip]
 pub(crate) static ROUTES: &[StripeRoute] = &[
     row(Post, "/v1/invoices/create_preview", "invoices.create_preview", ResourceKind::Invoice, &[], &[], create_preview),
+    row(Get, "/v1/invoices/upcoming", "invoices.upcoming", ResourceKind::Invoice, &[], &[], upcoming).replaced_by("invoices.create_preview"),
 ];
+
+fn upcoming(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
+    if !context.version.is_before(BASIL) {
+        let message = "The Upcoming Invoice API was removed in API version 2025-03-31.basil. Use POST /v1/invoices/create_preview.";
+        return Err(StripeError::new(404, "invalid_request_error", message));
+    }
+    create_preview(context)
+}
 
 fn create_preview(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
     let params = context.params.clone();

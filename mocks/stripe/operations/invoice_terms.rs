@@ -20,11 +20,8 @@ pub(super) fn merge(
     params: &Params<'_>,
     now: i64,
 ) -> StripeResult<FieldChange<Vec<ChosenDiscounts>>> {
-    if let Some(tax) = params.nested("automatic_tax")? {
-        tax.only("enabled liability")?;
-        if tax.boolean("enabled")? == Some(true) {
-            return Err(tax.unmodelled("enabled"));
-        }
+    if let Some(enabled) = params.switch("automatic_tax", "enabled liability")? {
+        invoice.automatic_tax = enabled;
     }
     if let Some(advances) = params.boolean("auto_advance")? {
         invoice.auto_advance = advances;

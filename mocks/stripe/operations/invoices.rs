@@ -10,6 +10,7 @@ use crate::mocks::stripe::list::{CreatedRange, members, page};
 use crate::mocks::stripe::objects::{
     BillingTask, Deleted, Invoice, InvoiceItem, InvoiceLine, InvoiceStatus, ObjectVersion, ResourceKind, Subscription,
 };
+use crate::mocks::stripe::pages;
 use crate::mocks::stripe::routes::{
     StripeRoute,
     Verb::{Delete, Get, Post},
@@ -35,6 +36,7 @@ pub(crate) static ROUTES: &[StripeRoute] = &[
     row(Post, "/v1/invoices/{id}/mark_uncollectible", "invoices.mark_uncollectible", ResourceKind::Invoice,
         &["invoice_mark_uncollectible"], &[], mark_uncollectible),
     row(Post, "/v1/invoices/{id}/send", "invoices.send", ResourceKind::Invoice, &["invoice_send"], &[], send),
+    row(Get, "/v1/test_helpers/invoices/{id}", "invoices.page", ResourceKind::Invoice, &[], &["account$"], pages::show_invoice).keyless(),
     row(Get, "/v1/invoices/{id}/lines", "invoices.lines", ResourceKind::InvoiceLine, &[], &[], lines).listing(),
 ];
 

@@ -20,6 +20,18 @@ pub(crate) const MOST_ITEMS: usize = 20;
 const LONGEST_TRIAL: i64 = 730;
 const DAY: i64 = 86_400;
 
+/// The reasons that a customer can give for cancelling.
+pub(crate) const FEEDBACK: [&str; 8] = [
+    "customer_service",
+    "low_quality",
+    "missing_features",
+    "other",
+    "switched_service",
+    "too_complex",
+    "too_expensive",
+    "unused",
+];
+
 /// A new subscription item.
 #[derive(Debug)]
 pub(crate) struct NewItem {
@@ -249,7 +261,7 @@ pub(crate) fn flexible(params: &Params<'_>) -> StripeResult<bool> {
     };
     given.only("flexible type")?;
     let kind = given.one_of("type", &["classic", "flexible"])?;
-    Ok(kind.ok_or_else(|| StripeError::missing("billing_mode[type]"))? == "flexible")
+    Ok(kind.ok_or_else(|| StripeError::missing(&given.name("type")))? == "flexible")
 }
 
 /// Merges the parameters that create and update share.
@@ -259,11 +271,8 @@ pub(crate) fn merge(
     params: &Params<'_>,
     now: i64,
 ) -> StripeResult<()> {
-    if let Some(tax) = params.nested("automatic_tax")? {
-        tax.only("enabled liability")?;
-        if tax.boolean("enabled")? == Some(true) {
-            return Err(tax.unmodelled("enabled"));
-        }
+    if let Some(enabled) = params.switch("automatic_tax", "enabled liability")? {
+        subscription.automatic_tax = enabled;
     }
     if let Some(method) = params.one_of("collection_method", &["charge_automatically", "send_invoice"])? {
         subscription.sent = method == "send_invoice";
@@ -334,6 +343,7 @@ fn ends(subscription: &mut Subscription, params: &Params<'_>, now: i64) -> Strip
         }
         FieldChange::Set("min_period_end" | "max_period_end") => {
             (subscription.cancel_at, subscription.canceled_at) = (Some(subscription.period.end), Some(now));
+            subscription.cancellation.reason = Some("cancellation_requested");
         }
         FieldChange::Set("max_billed_until") => return Err(params.unmodelled("cancel_at")),
         FieldChange::Set(_) => {
@@ -364,16 +374,6 @@ pub(crate) fn schedule_cancellation(context: &mut Context<'_, '_>, subscription:
 
 /// Parses `cancellation_details`.
 pub(crate) fn cancellation(subscription: &mut Subscription, params: &Params<'_>) -> StripeResult<()> {
-    const FEEDBACK: [&str; 8] = [
-        "customer_service",
-        "low_quality",
-        "missing_features",
-        "other",
-        "switched_service",
-        "too_complex",
-        "too_expensive",
-        "unused",
-    ];
     let Some(given) = params.nested("cancellation_details")? else {
         return Ok(());
     };

@@ -6,10 +6,12 @@ use crate::mocks::stripe::billing::discounts::{self, DiscountTarget};
 use crate::mocks::stripe::billing::{collect, cycle, methods, period, schedule};
 use crate::mocks::stripe::context::{Context, OperationResult};
 use crate::mocks::stripe::error::{self, StripeError, StripeResult};
+use crate::mocks::stripe::events;
+use crate::mocks::stripe::expand::shown;
 use crate::mocks::stripe::list::{CreatedRange, page};
 use crate::mocks::stripe::metadata::Metadata;
 use crate::mocks::stripe::objects::{
-    Cancellation, Customer, DiscountOwner, Invoice, ObjectVersion, Period, ResourceKind, Subscription,
+    Cancellation, Customer, DiscountOwner, Event, Invoice, ObjectVersion, Period, ResourceKind, Subscription,
     SubscriptionItem, SubscriptionStatus,
 };
 use crate::mocks::stripe::params::{FieldChange, Params};
@@ -40,6 +42,8 @@ pub(crate) static ROUTES: &[StripeRoute] = &[
 // Stripe's errors list these words in an order that its SDKs do not keep.
 const BEHAVIOR: &str = "payment_behavior=allow_incomplete|error_if_incomplete|pending_if_incomplete|default_incomplete";
 const STATUS: &str = "status=active|past_due|unpaid|canceled|incomplete|incomplete_expired|trialing|paused|all|ended";
+
+const CREATED: &str = "customer.subscription.created";
 
 /// The parsed parameters of a new subscription.
 pub(crate) struct NewSubscription {
@@ -101,7 +105,7 @@ pub(crate) fn create(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
         }
     }
     context.tx.effect("subscription", &id);
-    let subscription = context.tx.get::<Subscription>(&id).expect("it was just put");
+    let subscription = finish_creation(context, &id);
     Ok(OperationResult::One(ObjectVersion::Subscription(subscription)))
 }
 
@@ -155,6 +159,8 @@ pub(crate) fn blank(
         status: SubscriptionStatus::Incomplete,
         currency: price.currency,
         items: items.iter().map(|item| Arc::clone(&item.id)).collect(),
+        reported_items: None,
+        automatic_tax: false,
         anchor: trial.map_or(now, |trial| trial.end),
         period: trial.unwrap_or_else(|| period::containing(now, recurring, now)),
         flexible: true,
@@ -217,7 +223,7 @@ pub(crate) fn put(
     context.tx.put(subscription)
 }
 
-/// Stores a subscription, and creates its first invoice. Returns the invoice if it is open.
+/// Stores a subscription, and creates its first invoice. Returns the invoice if it is open. Call `finish_creation` after its payment.
 pub(crate) fn begin(
     context: &mut Context<'_, '_>,
     plan: NewSubscription,
@@ -247,7 +253,7 @@ pub(crate) fn begin(
             ..Subscription::clone(&subscription)
         });
     }
-    context.event("customer.subscription.created", Arc::clone(&subscription));
+    context.event(CREATED, Arc::clone(&subscription));
     if subscription.sent && draft.sums.due > 0 {
         cycle::wait(context, &draft, now);
         return (id, None);
@@ -257,6 +263,23 @@ pub(crate) fn begin(
     }
     let invoice = collect::finalize(context, &draft, now);
     (id, (invoice.sums.due > 0).then_some(invoice))
+}
+
+/// Lets the event of a subscription's creation show it as the first payment has left it. Later changes have events of their own.
+pub(crate) fn finish_creation(context: &mut Context<'_, '_>, id: &str) -> Arc<Subscription> {
+    let subscription = context.tx.get::<Subscription>(id).expect("it was just put");
+    let subscription = context.tx.put(Subscription {
+        reported_items: Some(cycle::items(context, &subscription)),
+        ..Subscription::clone(&subscription)
+    });
+    let mut created = events::of_transaction(context.tx).into_iter();
+    if let Some(event) = created.find(|event| event.kind == CREATED && event.object.thing.id() == id) {
+        context.tx.put(Event {
+            object: shown(context.tx, Arc::clone(&subscription)),
+            ..Event::clone(&event)
+        });
+    }
+    subscription
 }
 
 /// Stores an item of a subscription.

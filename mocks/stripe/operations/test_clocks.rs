@@ -77,8 +77,16 @@ pub(crate) fn advance(context: &mut Context<'_, '_>) -> StripeResult<OperationRe
     context.tx.effect("test_clock_advance", &id);
     let origin = std::mem::replace(&mut context.origin, CallOrigin::Schedule);
     context.event("test_helpers.test_clock.advancing", Arc::clone(&before));
+    let clock = run_until(context, &id, target)?;
+    context.event("test_helpers.test_clock.ready", Arc::clone(&clock));
+    context.origin = origin;
+    Ok(OperationResult::One(ObjectVersion::TestClock(clock)))
+}
+
+/// Runs the tasks of a clock that are due until a time, and sets the clock to that time.
+pub(crate) fn run_until(context: &mut Context<'_, '_>, id: &str, target: i64) -> StripeResult<Arc<TestClock>> {
     for _ in 0..MOST_TASKS {
-        let mut clock = TestClock::clone(&*current(context, &id));
+        let mut clock = TestClock::clone(&*current(context, id));
         let first = clock.due_queue.iter().enumerate().min_by_key(|(_, (at, _))| *at);
         let Some(index) = first.filter(|(_, (at, _))| *at <= target).map(|(index, _)| index) else {
             break;
@@ -89,15 +97,12 @@ pub(crate) fn advance(context: &mut Context<'_, '_>) -> StripeResult<OperationRe
         context.tx.put(clock);
         schedule::run(context, &task, now);
     }
-    let mut clock = TestClock::clone(&*current(context, &id));
+    let mut clock = TestClock::clone(&*current(context, id));
     if clock.due_queue.iter().any(|(at, _)| *at <= target) {
         return Err(StripeError::invalid(TOO_MUCH).param("frozen_time"));
     }
-    clock.frozen_time = target;
-    let clock = context.tx.put(clock);
-    context.event("test_helpers.test_clock.ready", Arc::clone(&clock));
-    context.origin = origin;
-    Ok(OperationResult::One(ObjectVersion::TestClock(clock)))
+    clock.frozen_time = clock.frozen_time.max(target);
+    Ok(context.tx.put(clock))
 }
 
 const TOO_MUCH: &str = "More falls due on this clock until then than one advance can run: advance it by less.";

@@ -7,7 +7,8 @@ use super::super::routes::rows;
 const RECIPES: &str = include_str!("../../../tests/providers/stripe/oracle/objects.py");
 
 /// Kinds without a recipe, with the reason.
-const NONE: [(ResourceKind, &str); 2] = [
+const NONE: [(ResourceKind, &str); 3] = [
+    (ResourceKind::Breakdown, "a hash inside a session, without `object`"),
     (
         ResourceKind::Deleted,
         "it has the name of what it was: `customer.deleted`",

@@ -1,5 +1,6 @@
 //! Events on demand. A trigger runs the operations that cause an event, outside any attempt, so the objects exist and nothing is counted.
 
+mod subscription;
 mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,8 +9,10 @@ use std::sync::Arc;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+pub(crate) use self::subscription::BILLING_REASONS;
 use self::table::{CUSTOMER, EVENTS, Step};
 use super::context::{CallOrigin, Context, OperationResult};
+use super::events::of_transaction as new_events;
 use super::expand::shown;
 use super::form::of_json;
 use super::ids::{NewIds, is_valid_id};
@@ -33,13 +36,19 @@ pub(crate) struct Trigger {
     amount: Option<u64>,
     currency: Option<String>,
     price: Option<String>,
+    /// The subscription that the event is about, if it exists already.
+    subscription: Option<String>,
+    /// The moment in a subscription's life, in the words of an invoice's `billing_reason`.
+    billing_reason: Option<String>,
+    /// The price that a subscription changes to.
+    new_price: Option<String>,
     client_reference_id: Option<String>,
     metadata: Option<BTreeMap<String, String>>,
     copies: Option<u32>,
     shuffle: Option<bool>,
     /// Whether the events go to the webhook endpoints. A drill sends its event itself.
     deliver: Option<bool>,
-    /// The label of the event in the result.
+    /// The API version of the event in the result.
     api_version: Option<String>,
     /// The number of a drill's run. Every new id has it, so that a call which names an object shows its run.
     run: Option<u64>,
@@ -93,10 +102,16 @@ impl Stripe {
         }
         let mut values = StepValues::of(trigger);
         let warnings = Vec::from_iter(trigger.ignored_email(tx));
-        let needs_customer = steps.iter().all(|step| step.saves != CUSTOMER.saves);
-        for step in needs_customer.then_some(&CUSTOMER).into_iter().chain(*steps) {
+        let of_subscription = subscription::steps(tx, trigger)?;
+        let declines = of_subscription.is_some() && subscription::is_about_a_decline(trigger);
+        let mut steps = of_subscription.unwrap_or_else(|| steps.iter().collect());
+        if trigger.subscription.is_none() && steps.iter().all(|step| step.saves != CUSTOMER.saves) {
+            steps.insert(0, &CUSTOMER);
+        }
+        for (place, step) in steps.iter().enumerate() {
             // The event can come early, as when the customer's credit pays an invoice. Its last step is then rejected.
-            let has_happened = new_events(tx).iter().any(|event| event.kind == *kind);
+            let has_happened = step.run.is_none() && new_events(tx).iter().any(|event| event.kind == *kind);
+            tx.declines_cards = declines && place + 1 == steps.len();
             match self.run_step(tx, step, &mut values, base_url) {
                 Err(_) if has_happened && !step.is_silent => break,
                 result => result?,
@@ -123,10 +138,7 @@ impl Stripe {
         let stored = |id: &str| tx.get::<Event>(id).expect("it was just stored");
         let listed = all.iter().map(|event| stored(&event.id));
         let listed = listed.map(|event| json!({"id": event.id, "type": event.kind, "endpoints": event.pending}));
-        let event = Event {
-            api_version: trigger.api_version.as_deref().map(Arc::from),
-            ..Event::clone(&stored(&named))
-        };
+        let event = events::in_version(tx, &stored(&named), trigger.api_version.as_deref());
         let result = json!({
             "event": ObjectVersion::Event(event.into()).plain(),
             "events": listed.collect::<Vec<_>>(),
@@ -158,21 +170,17 @@ impl Stripe {
         let matched = matched.ok_or_else(|| format!("these fields lead to no {}", step.saves))?;
         let body = values.filled(serde_json::from_str(step.body).expect("a step has JSON"));
         let fields = of_json(body.as_object().expect("a step has an object")).map_err(|error| error.to_string())?;
-        let result = (matched.route.run)(&mut Context {
-            tx,
-            params: Params::new(&fields),
+        let origin = if step.is_silent {
+            CallOrigin::Seed
+        } else {
+            CallOrigin::Trigger
+        };
+        let result = step.run.unwrap_or(matched.route.run)(&mut Context {
             id: matched.id,
             parent: matched.parent,
             base_url,
-            origin: if step.is_silent {
-                CallOrigin::Seed
-            } else {
-                CallOrigin::Trigger
-            },
-            search_lag: self.search_lag,
             ids: NewIds::Chosen(&chosen),
-            allowed: &self.allowed,
-            client: None,
+            ..self.context(tx, Params::new(&fields), origin)
         });
         match result {
             Ok(OperationResult::One(object)) => {
@@ -211,6 +219,8 @@ impl StepValues {
             ("amount", json!(trigger.amount.unwrap_or(DEFAULT_AMOUNT))),
             ("currency", json!(trigger.currency.as_deref().unwrap_or("usd"))),
             ("price", json!(trigger.price)),
+            ("subscription", json!(trigger.subscription)),
+            ("new_price", json!(trigger.new_price)),
             ("mode", json!("payment")),
             ("client_reference_id", json!(trigger.client_reference_id)),
             (
@@ -263,6 +273,8 @@ impl StepValues {
     fn unused(&self, trigger: &Trigger) -> Option<&'static str> {
         let given = [
             ("price", trigger.price.is_some()),
+            ("new_price", trigger.new_price.is_some()),
+            ("metadata", trigger.metadata.as_ref().is_some_and(|all| !all.is_empty())),
             ("amount", trigger.amount.is_some()),
             ("currency", trigger.currency.is_some()),
             ("client_reference_id", trigger.client_reference_id.is_some()),
@@ -272,14 +284,6 @@ impl StepValues {
             .filter(|(name, is_given)| *is_given && !self.used.contains(*name));
         unused.next().map(|(name, _)| name)
     }
-}
-
-/// Returns the events of this transaction, the oldest first.
-fn new_events(tx: &Tx<'_>) -> Vec<Arc<Event>> {
-    tx.changed::<Event>()
-        .into_iter()
-        .filter_map(|(_, event)| event)
-        .collect()
 }
 
 /// Puts what a silent step has changed into the events so far, as if the object, or an item's invoice, had been created that way.

@@ -2,6 +2,8 @@
 //!
 //! In a path or a body, `$name` stands for a field of the trigger, or for the id that an earlier step has saved under that name.
 
+use crate::mocks::stripe::context::OperationHandler;
+
 /// One POST or DELETE to the mock.
 #[derive(Debug)]
 pub(super) struct Step {
@@ -11,6 +13,8 @@ pub(super) struct Step {
     pub(super) body: &'static str,
     /// Whether it only sets the scene, and so causes no event.
     pub(super) is_silent: bool,
+    /// The function that runs in place of the request's operation, for what no call can cause.
+    pub(super) run: Option<OperationHandler>,
 }
 
 const fn step(saves: &'static str, request: &'static str, body: &'static str) -> Step {
@@ -19,6 +23,7 @@ const fn step(saves: &'static str, request: &'static str, body: &'static str) ->
         request,
         body,
         is_silent: false,
+        run: None,
     }
 }
 
@@ -29,20 +34,29 @@ const fn silent(saves: &'static str, request: &'static str, body: &'static str) 
     }
 }
 
+/// Returns a step that runs a function on the trigger's subscription.
+const fn on_subscription(run: OperationHandler, body: &'static str) -> Step {
+    Step {
+        run: Some(run),
+        ..step("subscription", "POST /v1/subscriptions/$subscription", body)
+    }
+}
+
 /// The first step of a trigger that has no step of its own for the customer. It also creates a customer that the user has named, if there is none with that id.
 pub(super) const CUSTOMER: Step = silent("customer", "POST /v1/customers", r#"{"email": "$email"}"#);
 
 #[rustfmt::skip]
-mod steps {
-    use super::{Step, silent, step};
+pub(super) mod steps {
+    use super::super::subscription::{change_plan, renew};
+    use super::{Step, on_subscription, silent, step};
 
     pub(super) const NEW_CUSTOMER: Step = step("customer", "POST /v1/customers", r#"{"email": "$email", "metadata": "$metadata"}"#);
-    pub(super) const CARD: Step = silent("card", "POST /v1/payment_methods/pm_card_visa/attach", r#"{"customer": "$customer"}"#);
+    pub(crate) const CARD: Step = silent("card", "POST /v1/payment_methods/pm_card_visa/attach", r#"{"customer": "$customer"}"#);
     pub(super) const FAILING_CARD: Step = silent("card", "POST /v1/payment_methods/pm_card_chargeCustomerFail/attach", r#"{"customer": "$customer"}"#);
     pub(super) const REMOVE_CARD: Step = silent("card", "POST /v1/payment_methods/$card/detach", "{}");
     pub(super) const PRICE: Step = silent("price", "POST /v1/prices",
         r#"{"unit_amount": "$amount", "currency": "$currency", "product_data": {"name": "Product"}}"#);
-    pub(super) const MONTHLY_PRICE: Step = silent("price", "POST /v1/prices",
+    pub(crate) const MONTHLY_PRICE: Step = silent("price", "POST /v1/prices",
         r#"{"unit_amount": "$amount", "currency": "$currency", "product_data": {"name": "Plan"}, "recurring": {"interval": "month"}}"#);
 
     pub(super) const INTENT: Step = step("intent", "POST /v1/payment_intents",
@@ -75,10 +89,12 @@ mod steps {
     pub(super) const PAY_INVOICE: Step = step("invoice", "POST /v1/invoices/$invoice/pay", r#"{"payment_method": "$card"}"#);
     pub(super) const VOID: Step = step("invoice", "POST /v1/invoices/$invoice/void", "{}");
 
-    pub(super) const SUBSCRIBE: Step = step("subscription", "POST /v1/subscriptions",
+    pub(crate) const SUBSCRIBE: Step = step("subscription", "POST /v1/subscriptions",
         r#"{"customer": "$customer", "items": [{"price": "$price"}], "default_payment_method": "$card", "metadata": "$metadata"}"#);
-    pub(super) const GIVE_NOTICE: Step = step("subscription", "POST /v1/subscriptions/$subscription", r#"{"cancel_at_period_end": true}"#);
-    pub(super) const UNSUBSCRIBE: Step = step("subscription", "DELETE /v1/subscriptions/$subscription", "{}");
+    pub(crate) const GIVE_NOTICE: Step = step("subscription", "POST /v1/subscriptions/$subscription", r#"{"cancel_at_period_end": true}"#);
+    pub(crate) const UNSUBSCRIBE: Step = step("subscription", "DELETE /v1/subscriptions/$subscription", "{}");
+    pub(crate) const RENEW: Step = on_subscription(renew, "{}");
+    pub(crate) const CHANGE_PLAN: Step = on_subscription(change_plan, r#"{"price": "$new_price"}"#);
 }
 
 #[rustfmt::skip]

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use time::OffsetDateTime;
 
+use super::events;
 use super::indented::pretty;
 use super::objects::{Event, ObjectVersion};
 use crate::attempt::{DeliveryEnd, DueDelivery, Operation, OperationKind, Outbox, ProviderInfo, SignatureKind};
@@ -143,9 +144,8 @@ fn post(tx: &mut Tx<'_>, delivery: &EventDelivery) -> Option<DueDelivery> {
     let event = tx.get::<Event>(&delivery.event)?;
     let account = Arc::clone(tx.partition());
     let event_to_send = Event {
-        api_version: endpoint.api_version.clone().or_else(|| event.api_version.clone()),
         account: delivery.connect.then(|| Arc::clone(&account)),
-        ..Event::clone(&event)
+        ..events::in_version(tx, &event, endpoint.api_version.as_deref())
     };
     Some(DueDelivery {
         partition: account,

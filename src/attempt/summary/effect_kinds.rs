@@ -36,7 +36,7 @@ pub(super) fn classify(kind: &str) -> Option<(Action, Category)> {
         "charge" | "payment" | "capture" | "refund" | "payout" | "transfer" => (Action::Created, Category::Money),
         "payout_reversal" | "transfer_reversal" | "invoiceitem" => (Action::Created, Category::Money),
         "message" | "email" | "sms" | "call" | "delivery" | "notification" => (Action::Created, Category::Message),
-        "completion" | "embedding" | "token" => (Action::Created, Category::Cost),
+        "completion" | "embedding" | "token" | "billing_portal_session" => (Action::Created, Category::Cost),
         // Rows are deleted by their position, so a repeat deletes the next ones.
         "row_delete" => (Action::Created, Category::Record),
         _ if verb == "send" => (Action::Created, Category::Message),

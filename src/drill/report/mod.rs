@@ -22,12 +22,4 @@ pub(crate) use self::json::json;
 pub(crate) use self::markdown::markdown;
 pub(crate) use self::summary::note;
 pub(crate) use self::text::text;
-
-/// Escapes a text for HTML and SVG.
-pub(crate) fn escaped(text: &str) -> String {
-    let text = crate::terminal::printable(text);
-    text.replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;")
-        .replace('"', "&quot;")
-}
+pub(crate) use crate::html::escaped;

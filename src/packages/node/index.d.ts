@@ -19,6 +19,9 @@ export interface TriggerFields {
   amount?: number
   currency?: string
   price?: string
+  subscription?: string
+  billing_reason?: 'subscription_create' | 'subscription_cycle' | 'subscription_update'
+  new_price?: string
   client_reference_id?: string
   metadata?: Record<string, string>
   copies?: number

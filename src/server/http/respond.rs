@@ -219,7 +219,7 @@ async fn attempt(
         peer: connection.peer,
     };
     let former_name = shared.router().former_name(info.name, operation, &head, &route);
-    let base_url = base_url(connection, &head, &route);
+    let base_url = base_url(shared, &*provider, connection, &head, &route);
     let (store, scope) = (&shared.pipeline.store, route.scope.unwrap_or_default());
     let no_room = |error: NoRoom| Ok(own(admin::error(StatusCode::SERVICE_UNAVAILABLE, error.to_string())));
     let admission = match store.make_room() {
@@ -278,10 +278,21 @@ async fn attempt(
 }
 
 /// Returns the beginning of links in the response. It contains the scope, so that the client stays in it without naming it again.
-fn base_url(connection: &HttpConnection, head: &request::Parts, route: &Route) -> String {
+fn base_url(
+    shared: &SuiteContext,
+    provider: &dyn HttpMock,
+    connection: &HttpConnection,
+    head: &request::Parts,
+    route: &Route,
+) -> String {
     let host = head.headers.get(http::header::HOST).and_then(|host| host.to_str().ok());
     let scheme = if connection.secure { "https" } else { "http" };
-    [scheme, "://", host.unwrap_or("localhost"), &route.base_path].concat()
+    let origin = [scheme, "://", host.unwrap_or("localhost")].concat();
+    if !provider.has_browser_links() {
+        return origin + &route.base_path;
+    }
+    let own_origin = (!route.is_intercepted).then_some(origin.as_str());
+    (shared.mocks.browser_url).base(own_origin, &route.scope.clone().unwrap_or_default())
 }
 
 /// Answers a request whose body could not be read completely, or cannot be parsed. The provider never saw it, so it has no effect.

@@ -36,6 +36,8 @@ pub(crate) struct Route {
     pub(crate) path: String,
     /// The beginning of the paths under which the client stays with this provider and in this scope: `/~alice/NAME`, or nothing.
     pub(crate) base_path: String,
+    /// Whether the client called a mocked host, such as `api.stripe.com`, instead of ackdrop's own address.
+    pub(crate) is_intercepted: bool,
 }
 
 /// The route of all requests inside a tunnel through the proxy.
@@ -81,6 +83,7 @@ impl<'m> Router<'m> {
                     .or_else(|| port_scope(head)),
                 path: if full_path.is_empty() { "/" } else { full_path }.to_owned(),
                 base_path: String::new(),
+                is_intercepted: true,
             });
         }
         let (prefix, path) = split_prefix(full_path);
@@ -102,6 +105,7 @@ impl<'m> Router<'m> {
             scope,
             path: if own_path.is_empty() { "/" } else { own_path }.to_owned(),
             base_path: scope_path + base_path,
+            is_intercepted: false,
         })
     }
 
