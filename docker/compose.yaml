@@ -13,7 +13,7 @@
 #     ackdrop: {external: true}
 #
 # Variables, all optional: IMAGE; HTTP_PORT, HTTPS_PORT, SMTP_PORT, SMTPS_PORT of this machine (0 takes a free one); NETWORK, the
-# network's name; ACKDROP_ADMIN_TOKEN.
+# network's name; ACKDROP_ADMIN_TOKEN; ACKDROP_BROWSER_URL, such as http://localhost:8080, for links that a browser outside the network opens.
 
 services:
   ackdrop:
@@ -23,6 +23,7 @@ services:
       dockerfile: docker/Dockerfile
     environment:
       ACKDROP_ADMIN_TOKEN: ${ACKDROP_ADMIN_TOKEN:-}
+      ACKDROP_BROWSER_URL: ${ACKDROP_BROWSER_URL:-}
     ports:
       - 127.0.0.1:${HTTP_PORT:-8080}:8080
       - 127.0.0.1:${HTTPS_PORT:-8443}:8443

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The modules, each with its height: a module may use what is lower, and its own.
-const HEIGHTS: [(&str, u8); 33] = [
+const HEIGHTS: [(&str, u8); 34] = [
     ("deprecated", 13),
     ("fuzzing", 13),
     ("program", 13),
@@ -29,6 +29,7 @@ const HEIGHTS: [(&str, u8); 33] = [
     ("store", 2),
     ("ledger", 1),
     ("database", 1),
+    ("html", 1),
     ("blocking", 0),
     ("client", 0),
     ("compression", 0),

@@ -339,7 +339,8 @@ fn ends(subscription: &mut Subscription, params: &Params<'_>, now: i64) -> Strip
                 subscription.cancel_at,
                 subscription.canceled_at,
                 subscription.cancel_at_period_end,
-            ) = (None, None, false)
+            ) = (None, None, false);
+            subscription.cancellation.reason = None;
         }
         FieldChange::Set("min_period_end" | "max_period_end") => {
             (subscription.cancel_at, subscription.canceled_at) = (Some(subscription.period.end), Some(now));

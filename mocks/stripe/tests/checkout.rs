@@ -5,14 +5,14 @@ use time::Duration;
 use super::subscriptions::price;
 use super::{TestProvider, TestResponse};
 
-fn once(shop: &TestProvider, amount: i64) -> String {
+pub(super) fn once(shop: &TestProvider, amount: i64) -> String {
     shop.made(
         "/v1/prices",
         &format!("currency=usd&unit_amount={amount}&product_data[name]=Shirt"),
     )
 }
 
-fn open(shop: &TestProvider, form: &str) -> TestResponse {
+pub(super) fn open(shop: &TestProvider, form: &str) -> TestResponse {
     let said = shop.post(
         "/v1/checkout/sessions",
         &format!("success_url=https://a.test/done?s={{CHECKOUT_SESSION_ID}}&{form}"),
@@ -21,7 +21,7 @@ fn open(shop: &TestProvider, form: &str) -> TestResponse {
     said
 }
 
-fn complete(shop: &TestProvider, session: &TestResponse, form: &str) -> TestResponse {
+pub(super) fn complete(shop: &TestProvider, session: &TestResponse, form: &str) -> TestResponse {
     shop.post(
         &format!("/v1/test_helpers/checkout/sessions/{}/complete", session.text("/id")),
         form,
@@ -314,7 +314,10 @@ fn what_is_wrong_with_a_session_is_said() {
             "`subscription_data`",
         ),
         (
-            format!("mode=payment&{to}&{}&automatic_tax[enabled]=true", line(&one)),
+            format!(
+                "mode=payment&{to}&{}&shipping_options[0][shipping_rate]=shr_1",
+                line(&one)
+            ),
             "not modelled",
         ),
         (

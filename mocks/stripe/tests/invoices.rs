@@ -80,7 +80,9 @@ fn an_invoice_is_drafted_finalized_and_paid_by_one_charge() {
         (open.text("/status"), open.number("/amount_remaining")),
         ("open".into(), 2252)
     );
-    assert!(open.text("/number").ends_with("-0001") && open.text("/hosted_invoice_url").starts_with("https://"));
+    assert!(
+        open.text("/number").ends_with("-0001") && open.text("/hosted_invoice_url").starts_with("http://localhost/")
+    );
     let intent = open.text("/payments/data/0/payment/payment_intent");
     assert!(
         open.text("/confirmation_secret/client_secret")

@@ -6,6 +6,7 @@ mod billing;
 mod cards;
 mod catalog;
 mod checkout;
+mod checkout_options;
 mod collection;
 mod declines;
 mod disputes;
@@ -19,18 +20,22 @@ mod meters;
 mod money;
 mod objects;
 mod parameters;
+mod payment_links;
 mod payouts;
+mod portal;
 mod prorations;
 mod refunds;
 mod requests;
 mod shown;
 mod sources;
+mod subscription_events;
 mod subscriptions;
 mod sums;
 mod table;
 mod transfers;
 mod trigger;
 mod unmodelled;
+mod versions;
 
 use std::collections::BTreeMap;
 
@@ -136,6 +141,13 @@ impl TestProvider {
         self.store.read(&Scope::default(), events)
     }
 
+    /// Returns the newest event of a type.
+    pub(crate) fn last_event(&self, kind: &str) -> Value {
+        self.get(&format!("/v1/events?type={kind}&limit=1"))
+            .at("/data/0")
+            .clone()
+    }
+
     /// Sends a POST that must be accepted, and returns the id of the new object.
     pub(crate) fn made(&self, path: &str, form: &str) -> String {
         let said = self.post(path, form);
@@ -187,7 +199,10 @@ impl TestProvider {
         TestResponse {
             status: reply.status,
             headers: headers.collect(),
-            json: serde_json::from_str(&body).expect("JSON"),
+            json: match reply.status == 303 || body.starts_with("<!doctype html>") {
+                true => Value::Null,
+                false => serde_json::from_str(&body).expect("JSON"),
+            },
             body,
             unmodelled: entry.unmodelled().map(str::to_owned).collect(),
             effects: entry.effects,

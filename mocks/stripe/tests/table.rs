@@ -15,6 +15,7 @@ const ENDPOINT: &str = "url=http://localhost:3000/hook&enabled_events[]=*";
 const INTENT: &str = "amount=2000&currency=usd";
 const CONFIRMED: &str = "amount=2000&currency=usd&payment_method=pm_card_visa&confirm=true";
 
+const TAX_ID: &str = "type=eu_vat&value=DE123456789";
 const WECHAT: &str = "type=wechat&amount=1500&currency=usd";
 const METER: &str = "display_name=M&event_name=api&default_aggregation[formula]=sum";
 const USAGE: &str = "event_name=api&payload[stripe_customer_id]=cus_1&payload[value]=5";
@@ -172,6 +173,13 @@ fn accepted(shop: &TestProvider, operation: &str) -> Vec<TestResponse> {
             let id = shop.made("/v1/webhook_endpoints", ENDPOINT);
             shop.delete(&format!("/v1/webhook_endpoints/{id}"))
         }
+        "customers.tax_ids.create" => on("/v1/customers", "", "/tax_ids", TAX_ID),
+        "customers.tax_ids.delete" => {
+            let path = format!("/v1/customers/{}/tax_ids", shop.made("/v1/customers", ""));
+            shop.delete(&format!("{path}/{}", shop.made(&path, TAX_ID)))
+        }
+        other if other.starts_with("billing_portal.") => return super::portal::accepted(shop, other),
+        other if other.starts_with("payment_links.") => super::payment_links::accepted(shop, other),
         "tokens.create" => shop.post("/v1/tokens", card),
         "sources.create" => shop.post("/v1/sources", WECHAT),
         "sources.update" => on("/v1/sources", WECHAT, "", "metadata[a]=1"),

@@ -7,7 +7,7 @@ use crate::mocks::stripe::Stripe;
 use crate::mocks::stripe::trigger::event_names;
 use crate::store::Scope;
 
-fn trigger(shop: &TestProvider, fields: Value) -> Result<Value, String> {
+pub(super) fn trigger(shop: &TestProvider, fields: Value) -> Result<Value, String> {
     let trigger = serde_json::from_value(fields).unwrap();
     let result = shop
         .store

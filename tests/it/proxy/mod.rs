@@ -3,6 +3,7 @@
 mod absolute;
 mod allowed;
 mod bounds;
+mod browser_links;
 mod endings;
 mod later_mocks;
 mod refused;

@@ -48,7 +48,10 @@ async fn an_event_is_sent_again_by_stripes_call_and_by_the_admin_api() {
                 &format!("webhook_endpoint={endpoint}"),
             )
         };
-        for call in [retry(&wanted), Call::post(&format!("/_stripe/events/{id}/retry"))] {
+        for call in [
+            retry(&format!("{wanted}&for_stripecli=true")),
+            Call::post(&format!("/_stripe/events/{id}/retry")),
+        ] {
             assert_eq!(app.call(call).await.status, 200);
             let got = receiver.next().await;
             assert_eq!(got.json()["id"], *id);
@@ -62,8 +65,8 @@ async fn an_event_is_sent_again_by_stripes_call_and_by_the_admin_api() {
 }
 
 #[tokio::test]
-async fn an_endpoints_api_version_labels_its_events() {
-    const VERSION: &str = "2026-05-27.dahlia";
+async fn an_endpoint_gets_its_events_in_its_api_version() {
+    const VERSION: &str = "2024-06-20";
     let receiver = Receiver::open().await;
     let webhook = StripeWebhook::parse(&receiver.url()).unwrap();
     with(
@@ -72,6 +75,7 @@ async fn an_endpoints_api_version_labels_its_events() {
             trigger(app, json!({"event": "payment_intent.created"})).await;
             let got = receiver.next().await;
             assert_eq!(got.json()["api_version"], VERSION);
+            assert!(got.json()["data"]["object"].get("invoice").is_some());
             got.answer(200).await;
         },
     )
