@@ -27,6 +27,8 @@ var structs = map[string]interface{}{
 	"subscription_item": stripe.SubscriptionItem{}, "test_helpers.test_clock": stripe.TestHelpersTestClock{}, "token": stripe.Token{},
 	"v2.billing.meter_event": stripe.V2BillingMeterEvent{}, "webhook_endpoint": stripe.WebhookEndpoint{},
 	"payout": stripe.Payout{}, "transfer": stripe.Transfer{}, "transfer_reversal": stripe.TransferReversal{},
+	"billing_portal.configuration": stripe.BillingPortalConfiguration{}, "billing_portal.session": stripe.BillingPortalSession{},
+	"payment_link": stripe.PaymentLink{}, "tax_id": stripe.TaxID{},
 }
 
 // The list of each object that is listed.
@@ -42,6 +44,8 @@ var lists = map[string]interface{}{
 	"subscription": stripe.SubscriptionList{}, "subscription_item": stripe.SubscriptionItemList{},
 	"test_helpers.test_clock": stripe.TestHelpersTestClockList{}, "webhook_endpoint": stripe.WebhookEndpointList{},
 	"payout": stripe.PayoutList{}, "transfer": stripe.TransferList{}, "transfer_reversal": stripe.TransferReversalList{},
+	"billing_portal.configuration": stripe.BillingPortalConfigurationList{}, "payment_link": stripe.PaymentLinkList{},
+	"tax_id": stripe.TaxIDList{},
 }
 
 // What a search finds of each object that is searched.

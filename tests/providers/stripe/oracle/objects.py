@@ -76,6 +76,44 @@ def _invoice_payment(w):
     return w.ours.call("GET", "/v1/invoice_payments", {"invoice": invoice["id"]})[1]["data"][0]
 
 
+def _portal_configuration(w):
+    products = [{"product": w.product["id"], "prices": [w.recurring["id"]]}]
+    features = {
+        "customer_update": {"enabled": True, "allowed_updates": ["email", "tax_id"]},
+        "invoice_history": {"enabled": True},
+        "payment_method_update": {"enabled": True},
+        "subscription_cancel": {"enabled": True, "cancellation_reason": {"enabled": True, "options": ["unused", "other"]}},
+        "subscription_update": {"enabled": True, "default_allowed_updates": ["price", "quantity"], "products": products},
+    }
+    return w.post("/v1/billing_portal/configurations", features=features, business_profile={"headline": "Plans"})
+
+
+# What a checkout session and a payment link can both ask of the buyer.
+OPTIONS = {
+    "automatic_tax": {"enabled": True},
+    "tax_id_collection": {"enabled": True},
+    "invoice_creation": {"enabled": True, "invoice_data": {"description": "Order 17", "metadata": {"order": "17"}}},
+    "custom_fields": [
+        {"key": "size", "type": "dropdown", "label": {"type": "custom", "custom": "Size"},
+         "dropdown": {"options": [{"label": "Small", "value": "s"}]}},
+        {"key": "floor", "type": "numeric", "label": {"type": "custom", "custom": "Floor"}},
+        {"key": "note", "type": "text", "label": {"type": "custom", "custom": "Note"}, "optional": True},
+    ],
+}
+
+
+def _payment_link(w):
+    return w.post("/v1/payment_links", line_items=[{"price": w.price["id"], "quantity": 1}], **OPTIONS,
+                  after_completion={"type": "redirect", "redirect": {"url": "https://example.com/ok"}},
+                  payment_intent_data={"metadata": {"order": "17"}}, restrictions={"completed_sessions": {"limit": 5}})
+
+
+def _paid_session(w):
+    """A session that was paid through a link, with a tax id, custom fields and an invoice."""
+    return w.post(f"/v1/test_helpers/payment_links/{w.payment_link['id']}/complete", email="buyer@example.com",
+                  tax_id={"type": "eu_vat", "value": "DE123456789"})
+
+
 RECIPES = {
     "customer": _customer,
     "token": lambda w: w.post("/v1/tokens", card=CARD),
@@ -108,6 +146,10 @@ RECIPES = {
     "subscription_item": _item,
     "checkout.session": lambda w: w.post("/v1/checkout/sessions", mode="payment", success_url="https://example.com/ok",
                                          line_items=[{"price": w.price["id"], "quantity": 1}]),
+    "payment_link": _payment_link,
+    "paid_session": _paid_session,
+    "billing_portal.configuration": _portal_configuration,
+    "tax_id": lambda w: w.post(f"/v1/customers/{w.customer['id']}/tax_ids", type="eu_vat", value="DE123456789"),
     "test_helpers.test_clock": lambda w: w.post("/v1/test_helpers/test_clocks", frozen_time=1_900_000_000),
     "billing.meter": lambda w: w.post("/v1/billing/meters", display_name="Calls", event_name="calls",
                                       default_aggregation={"formula": "sum"}),
@@ -143,6 +185,9 @@ PATHS = {
     "subscription": "/v1/subscriptions/{id}",
     "subscription_item": "/v1/subscription_items/{id}",
     "checkout.session": "/v1/checkout/sessions/{id}",
+    "payment_link": "/v1/payment_links/{id}",
+    "billing_portal.configuration": "/v1/billing_portal/configurations/{id}",
+    "tax_id": "/v1/customers/{customer}/tax_ids/{id}",
     "test_helpers.test_clock": "/v1/test_helpers/test_clocks/{id}",
     "billing.meter": "/v1/billing/meters/{id}",
     "country_spec": "/v1/country_specs/{id}",
@@ -224,6 +269,37 @@ def _below(w, kind, rest):
     return w.ours.call("GET", f"{PATHS[kind].format(id=getattr(w, kind)['id'])}/{rest}")
 
 
+def _portal_session(w, **more):
+    return w.ours.call("POST", "/v1/billing_portal/sessions", {"customer": w.customer["id"], **more})
+
+
+def _portal_flow(w, kind, after, **details):
+    flow = {"type": kind, kind: {"subscription": w.subscription["id"], **details}, "after_completion": after}
+    return _portal_session(w, configuration=getattr(w, "billing_portal.configuration")["id"], flow_data=flow)
+
+
+def _portal_confirmation(w):
+    after = {"type": "redirect", "redirect": {"return_url": "https://example.com/back"}}
+    items = [{"id": w.subscription_item["id"], "quantity": 2}]
+    return _portal_flow(w, "subscription_update_confirm", after, items=items, discounts=[{"coupon": w.coupon["id"]}])
+
+
+def _subscription_link(w):
+    params = {"line_items": [{"price": w.recurring["id"], "quantity": 1}], "subscription_data": {"trial_period_days": 7}}
+    return w.ours.call("POST", "/v1/payment_links", params)
+
+
+def _paid(w, *fields):
+    return w.ours.call("GET", f"/v1/checkout/sessions/{w.paid_session['id']}", {"expand": list(fields)})
+
+
+def _billing_events(w):
+    """The events of the objects that are made after `event.list` is compared."""
+    types = ["billing_portal.configuration.created", "billing_portal.session.created", "charge.updated", "checkout.session.completed",
+             "customer.tax_id.created", "customer.tax_id.deleted", "payment_link.created"]
+    return w.ours.call("GET", "/v1/events", {"types": types, "limit": 100})
+
+
 # What else ours answers with, to be compared with what stripe-mock answers to the same, and for the SDKs to decode: what cannot be
 # looked up by itself, what is left of what was deleted, what a search finds, expanded fields.
 MORE = {
@@ -257,4 +333,17 @@ MORE = {
     "subscription.expanded": lambda w: _expanded(w, "subscription", "customer", "latest_invoice.lines", "default_payment_method"),
     "invoice.expanded": lambda w: _expanded(w, "invoice", "customer", "lines"),
     "checkout.session.expanded": lambda w: _expanded(w, "checkout.session", "line_items", "customer"),
+    "checkout.session.paid": _paid,
+    "checkout.session.paid.expanded": lambda w: _paid(w, "payment_link", "total_details.breakdown", "customer.tax_ids"),
+    "invoice.post_payment": lambda w: w.ours.call("GET", f"/v1/invoices/{w.paid_session['invoice']}", {"expand": ["payments"]}),
+    "payment_link.subscription": _subscription_link,
+    "payment_link.expanded": lambda w: _expanded(w, "payment_link", "line_items"),
+    "payment_link.line_items": lambda w: _below(w, "payment_link", "line_items"),
+    "billing_portal.configuration.expanded": lambda w: _expanded(w, "billing_portal.configuration", "features.subscription_update.products"),
+    "billing_portal.session.made": lambda w: _portal_session(w, return_url="https://example.com/back", expand=["configuration"]),
+    "billing_portal.session.cancel": lambda w: _portal_flow(w, "subscription_cancel", {"type": "hosted_confirmation"}),
+    "billing_portal.session.update": lambda w: _portal_flow(w, "subscription_update", {"type": "portal_homepage"}),
+    "billing_portal.session.confirm": _portal_confirmation,
+    "tax_id.deleted": lambda w: _deleted(w, f"/v1/customers/{w.customer['id']}/tax_ids", type="gb_vat", value="GB123456789"),
+    "event.list.billing": _billing_events,
 }

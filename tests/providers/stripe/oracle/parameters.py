@@ -8,6 +8,7 @@ BELOW = {
     "/v1/balance/history/{id}": ("balance_transaction", None),
     "/v1/charges/{charge}/refunds/{refund}": ("charge", "refund"),
     "/v1/transfers/{transfer}/reversals/{id}": ("transfer", "transfer_reversal"),
+    "/v1/customers/{customer}/tax_ids/{id}": ("customer", "tax_id"),
 }
 
 BAD = {"integer": "abc", "number": "abc", "boolean": "maybe", "object": "text", "array": "text"}

@@ -5,6 +5,8 @@ MONEY = "amount=2000&currency=usd"
 PLAN = "customer=<customer>&items[0][price]=<recurring>"
 SESSION = "success_url=http://localhost/&mode="
 LINE = "&line_items[0][quantity]=1&line_items[0][price]="
+FLOW = "customer=<customer>&flow_data[type]="
+CONFIRM = "flow_data[subscription_update_confirm]"
 USAGE = "event_name=api&payload[stripe_customer_id]=<customer>&payload[value]=1"
 
 # How each kind of object is created. The first one of a path is also the example for that path, and the object in paths below it.
@@ -49,6 +51,10 @@ OBJECTS = {
     "paused": ("subscriptions/<trial>", "trial_end=now"),
     "item": ("subscription_items", "subscription=<subscription>&price=<addon>"),
     "session": ("checkout/sessions", f"{SESSION}payment{LINE}<price>"),
+    "payment_link": ("payment_links", f"{LINE}<price>"),
+    "portal_configuration": ("billing_portal/configurations", "features[invoice_history][enabled]=true"),
+    "portal_session": ("billing_portal/sessions", "customer=<customer>"),
+    "tax_id": ("customers/<customer>/tax_ids", "type=eu_vat&value=<unique>"),
     "meter": ("billing/meters", "display_name=M&event_name=<unique>&default_aggregation[formula]=sum"),
     "inactive_meter": ("billing/meters/<meter>/deactivate", ""),
     "usage": ("billing/meter_events", f"{USAGE}&identifier=<unique>"),
@@ -74,6 +80,7 @@ IDS = {
     "country_specs/{id}": ["US"],
     "customers/{id}/payment_methods/{id}": ["<customer>", "<payment_method>"],
     "customers/{id}/sources/{id}": ["<customer>", "<card>"],
+    "customers/{id}/tax_ids/{id}": ["<customer>", "<tax_id>"],
     "disputes/{id}": ["<dispute>"],
     "events/{id}": ["<first of events>"],
     "invoice_payments/{id}": ["<first of invoice_payments>"],
@@ -92,6 +99,13 @@ IDS = {
 FORMS = {
     "GET /v1/subscription_items": ["subscription=<subscription>"],
     "POST /v1/billing/meter_event_adjustments": ["event_name=api&type=cancel&cancel[identifier]=<identifier>"],
+    "POST /v1/billing_portal/sessions": [
+        "customer=<customer>",
+        f"{FLOW}subscription_cancel&flow_data[subscription_cancel][subscription]=<subscription>",
+        f"{FLOW}subscription_update&flow_data[subscription_update][subscription]=<subscription>",
+        f"{FLOW}subscription_update_confirm&{CONFIRM}[subscription]=<subscription>"
+        f"&{CONFIRM}[items][0][id]=<item>&{CONFIRM}[items][0][quantity]=2",
+    ],
     "POST /v1/checkout/sessions": [
         f"{SESSION}payment{LINE}<price>",
         f"{SESSION}subscription{LINE}<recurring>",
@@ -101,6 +115,7 @@ FORMS = {
         "subscription=<subscription>",
         "customer=<customer>&subscription_details[items][0][price]=<recurring>",
     ],
+    "POST /v1/payment_links": [f"{LINE}<price>", f"{LINE}<recurring>"],
     "POST /v1/payment_methods/{id}/attach": ["customer=<customer>"],
     "POST /v1/subscriptions/{id}": ["", "items[0][id]=<item>"],
     "POST /v1/test_helpers/test_clocks/{id}/advance": ["frozen_time=<next week>"],
