@@ -125,6 +125,12 @@ impl StripeError {
         self
     }
 
+    /// Changes how the payment intent is shown.
+    pub(crate) fn map_intent(mut self: Box<Self>, change: impl FnOnce(RenderedObject) -> RenderedObject) -> Box<Self> {
+        self.intent = self.intent.take().map(change);
+        self
+    }
+
     /// Adds the payment intent or setup intent that the error is about.
     pub(crate) fn intent(mut self: Box<Self>, intent: impl Into<ObjectVersion>) -> Box<Self> {
         let intent = intent.into();

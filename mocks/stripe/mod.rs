@@ -273,7 +273,9 @@ impl Stripe {
         context.tx.set_input_size(call::input_size(request));
         events::trim(context.tx);
         search::note(context.tx, self.search_lag, search::SearchVisibility::Later);
-        let (tx, answer) = (&*context.tx, answer?);
+        let tx = &*context.tx;
+        let in_version = |intent| versions::with_older_fields(tx, intent, &[], version);
+        let answer = answer.map_err(|failure| failure.map_intent(in_version))?;
         let page = |data: Vec<ObjectVersion>, has_more, total_count, search| ListPage {
             url: request.path.as_str().into(),
             has_more,

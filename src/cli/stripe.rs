@@ -60,7 +60,7 @@ struct Trigger {
     /// Your price for Checkout or a subscription, instead of an amount. With an invoice's event, the invoice is a subscription's
     #[arg(long, value_name = "ID", conflicts_with_all = ["amount", "currency"])]
     price: Option<String>,
-    /// Your subscription, which is renewed, changed or cancelled, instead of a new one
+    /// Your subscription, which is renewed, changed or ended, instead of a new one
     #[arg(long, value_name = "ID", conflicts_with_all = ["amount", "currency", "price"])]
     subscription: Option<String>,
     /// The moment in a subscription's life: its first invoice, a renewal, or a change of plan

@@ -15,8 +15,8 @@ use crate::mocks::stripe::expand::shown;
 use crate::mocks::stripe::metadata::Metadata;
 use crate::mocks::stripe::objects::{
     BillingTask, CaptureMethod, Charge, Customer, DiscountOwner, IntentTerms, Invoice, ObjectVersion, PaymentIntent,
-    PaymentMethod, PaymentTypes, ResourceKind, Session, SessionLine, SessionMode, SessionStatus, Setup, SetupStatus,
-    Status,
+    PaymentLink, PaymentMethod, PaymentTypes, ResourceKind, Session, SessionLine, SessionMode, SessionStatus, Setup,
+    SetupStatus, Status,
 };
 use crate::mocks::stripe::pages;
 
@@ -24,9 +24,9 @@ use super::checkout::{check_open, find_by_path};
 use super::checkout_buyer::{self, customer};
 use super::confirm::{CustomerPresence, confirm};
 use super::payment_methods::{self, attached};
-use super::setup_intents;
 use super::subscription_terms::{ExtraInvoiceItem, NewItem};
 use super::subscriptions::{self, NewSubscription};
+use super::{payment_links, setup_intents};
 
 /// Shows the checkout page.
 pub(crate) fn show(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
@@ -48,6 +48,11 @@ pub(crate) fn complete(context: &mut Context<'_, '_>) -> StripeResult<OperationR
 pub(super) fn pay_session(context: &mut Context<'_, '_>, before: &Session) -> StripeResult<Arc<Session>> {
     let params = context.params.clone();
     check_open(before, "completed")?;
+    let link = before
+        .payment_link
+        .as_deref()
+        .and_then(|id| context.tx.get::<PaymentLink>(id));
+    link.as_deref().map_or(Ok(()), payment_links::check_active)?;
     let card = params.entered("payment_method")?.unwrap_or("pm_card_visa");
     let method = context.method(card, "payment_method")?;
     let customer = before.customer.as_ref().or(method.customer.as_ref());
@@ -69,6 +74,9 @@ pub(super) fn pay_session(context: &mut Context<'_, '_>, before: &Session) -> St
     context.tx.effect("checkout_session_complete", &session.id);
     context.event("checkout.session.completed", Arc::clone(&session));
     report_balance_transaction(context, &session);
+    if let Some(link) = link {
+        payment_links::count_payment(context, link);
+    }
     Ok(session)
 }
 
@@ -224,7 +232,7 @@ fn subscribe(context: &mut Context<'_, '_>, session: &mut Session, method: Payme
     let customer = customer(context, session)?;
     let now = schedule::now(context, customer.clock.as_ref());
     let authenticated = asks(&method);
-    let method = attached(method, &customer.id)?;
+    let method = attached(method, &customer.id).inspect_err(|_| context.tx.discard())?;
     let method = payment_methods::put_attached(context, method);
     let plan = plan(context, session, &customer, &method.id, now);
     let (id, open) = subscriptions::begin(context, plan, &customer, now);

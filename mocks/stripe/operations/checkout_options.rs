@@ -81,9 +81,13 @@ fn fields(params: &Params<'_>) -> StripeResult<Vec<BuyerField>> {
 
 fn field(given: &Params<'_>) -> StripeResult<BuyerField> {
     given.only("dropdown key label numeric optional text type")?;
+    // A wrong name or value is reported before a missing one.
+    given
+        .nested("label")?
+        .map_or(Ok(()), |label| label.only("custom type"))?;
+    let is_optional = given.boolean("optional")?.unwrap_or(false);
     let kind = given.required_word("type", &["dropdown", "numeric", "text"])?;
     let label = given.required_hash("label")?;
-    label.only("custom type")?;
     label.required_word("type", &["custom"])?;
     let key = given.required("key")?;
     if key.contains(['[', ']']) {
@@ -92,7 +96,7 @@ fn field(given: &Params<'_>) -> StripeResult<BuyerField> {
     let mut field = BuyerField {
         key: key.into(),
         label: label.required("custom")?.into(),
-        is_optional: given.boolean("optional")?.unwrap_or(false),
+        is_optional,
         kind: match kind {
             "dropdown" => BuyerFieldKind::Dropdown(options(&given.required_hash("dropdown")?)?),
             "numeric" => BuyerFieldKind::Numeric,

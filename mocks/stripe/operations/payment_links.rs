@@ -144,10 +144,29 @@ fn find_by_path(context: &Context<'_, '_>) -> StripeResult<Arc<PaymentLink>> {
 /// Finds the link in the path, if it still takes payments.
 fn find_active(context: &Context<'_, '_>) -> StripeResult<Arc<PaymentLink>> {
     let link = find_by_path(context)?;
-    match (link.active, &link.inactive_message) {
-        (true, _) => Ok(link),
-        (false, Some(message)) => Err(StripeError::invalid(message.to_string())),
-        (false, None) => Err(StripeError::invalid("This payment link is no longer active.")),
+    check_active(&link).map(|()| link)
+}
+
+pub(super) fn check_active(link: &PaymentLink) -> StripeResult<()> {
+    if link.active && link.limit.is_none_or(|limit| link.completed < limit) {
+        return Ok(());
+    }
+    let message = link
+        .inactive_message
+        .as_deref()
+        .unwrap_or("This payment link is no longer active.");
+    Err(StripeError::invalid(message.to_owned()))
+}
+
+/// Counts a completed session, and deactivates a link that has reached its limit.
+pub(super) fn count_payment(context: &mut Context<'_, '_>, link: Arc<PaymentLink>) {
+    let counted = context.tx.put(PaymentLink {
+        completed: link.completed + 1,
+        active: link.limit.is_none_or(|limit| link.completed + 1 < limit),
+        ..PaymentLink::clone(&link)
+    });
+    if !counted.active {
+        context.changed("payment_link.updated", link, counted);
     }
 }
 
@@ -171,14 +190,6 @@ pub(crate) fn complete(context: &mut Context<'_, '_>) -> StripeResult<OperationR
     let link = find_active(context)?;
     let session = new_session(context, &link)?;
     let session = checkout_complete::pay_session(context, &session)?;
-    let counted = context.tx.put(PaymentLink {
-        completed: link.completed + 1,
-        active: link.limit.is_none_or(|limit| link.completed + 1 < limit),
-        ..PaymentLink::clone(&link)
-    });
-    if !counted.active {
-        context.changed("payment_link.updated", Arc::clone(&link), counted);
-    }
     Ok(
         match (context.params.boolean("redirect")?, session.url_after_payment()) {
             (Some(true), Some(url)) => OperationResult::Redirect(url),

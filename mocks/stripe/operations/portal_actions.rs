@@ -201,8 +201,10 @@ pub(super) fn check_change(
         );
     }
     let range = feature.product_of(&price.id).map(|product| product.adjustable_quantity);
-    let is_in_range = range
-        .is_none_or(|range| range.enabled && (range.minimum..=range.maximum.unwrap_or(i64::MAX)).contains(&quantity));
+    let is_in_range = quantity >= 1
+        && range.is_none_or(|range| {
+            range.enabled && (range.minimum..=range.maximum.unwrap_or(i64::MAX)).contains(&quantity)
+        });
     if quantity != item.quantity && !(feature.allows("quantity") && is_in_range) {
         return refuse(
             "quantity",
@@ -307,6 +309,8 @@ fn update(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
         "items": [change],
         "discounts": flow.map(|flow| &flow.discounts).filter(|discounts| !discounts.is_empty()),
         "billing_cycle_anchor": feature.billing_cycle_anchor,
+        // A customer who chooses a plan wants to keep it.
+        "cancel_at_period_end": subscription.cancel_at.map(|_| false),
         "payment_behavior": "error_if_incomplete",
         "proration_behavior": feature.proration_behavior,
         "trial_end": ends_trial.then_some("now"),
@@ -328,8 +332,12 @@ fn change_card(context: &mut Context<'_, '_>) -> StripeResult<OperationResult> {
         params.entered("payment_method")?.unwrap_or("pm_card_mastercard"),
         "payment_method",
     )?;
-    let method = payment_methods::put_attached(context, payment_methods::attached(method, customer)?);
-    context.tx.effect("payment_method_attach", &method.id);
+    let is_attached = method.customer.as_ref() == Some(customer);
+    let method = payment_methods::attached(method, customer)?;
+    if !is_attached {
+        payment_methods::put_attached(context, method.clone());
+        context.tx.effect("payment_method_attach", &method.id);
+    }
     let fields = json!({"invoice_settings": {"default_payment_method": method.id}});
     let result = context.call(customers::update, customer, &fields)?;
     for before in visit.subscriptions.iter().filter(|one| one.default_method.is_some()) {

@@ -85,6 +85,7 @@ pub(crate) fn update(context: &mut Context<'_, '_>) -> StripeResult<OperationRes
     if let Some(Some(trial)) = trial {
         (after.trial, after.anchor, after.period) = (Some(trial), trial.end, trial);
         after.status = SubscriptionStatus::Trialing;
+        move_end_with_period(&mut after);
         cycle::renew(context, &after);
     }
     let stopped = match context.tx.get::<Customer>(&before.customer).filter(|_| ends_trial) {
@@ -335,6 +336,13 @@ fn is_free(context: &Context<'_, '_>, subscription: &Subscription) -> bool {
     items.iter().all(|item| item.price.amount(item.quantity) == 0)
 }
 
+/// Lets a cancellation at the period's end follow a new period.
+fn move_end_with_period(subscription: &mut Subscription) {
+    if subscription.cancel_at_period_end {
+        subscription.cancel_at = Some(subscription.period.end);
+    }
+}
+
 /// Begins a new period now, and bills it at once.
 pub(crate) fn restart(
     context: &mut Context<'_, '_>,
@@ -362,6 +370,7 @@ pub(crate) fn restart(
     after.anchor = now;
     let kept = context.tx.put(after.clone());
     after.period = period::containing(now, cycle::recurring(context, &kept), now);
+    move_end_with_period(&mut after);
     cycle::renew(context, &after);
     let after = cycle::put(context, before, after);
     terms::schedule_cancellation(context, &after);

@@ -32,7 +32,12 @@ fn charges_tell_of_themselves() {
     let refund = format!("charge={charge}&amount=1");
     assert_eq!(
         told(&shop, "/v1/refunds", &refund),
-        ["refund.created", "charge.refunded"]
+        [
+            "refund.created",
+            "charge.refunded",
+            "refund.updated",
+            "charge.refund.updated"
+        ]
     );
     let before = shop.told().len();
     shop.made("/v1/charges", &format!("{form}&capture=false"));
@@ -139,6 +144,8 @@ fn refunds_and_disputes_tell_of_their_way() {
         [
             "refund.created",
             "charge.refunded",
+            "refund.updated",
+            "charge.refund.updated",
             "refund.failed",
             "refund.updated",
             "charge.refund.updated"

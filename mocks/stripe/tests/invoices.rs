@@ -462,11 +462,6 @@ fn what_is_wrong_with_an_invoice_is_said() {
         ),
         (
             "/v1/invoices",
-            format!("customer={customer}&automatic_tax[enabled]=true"),
-            "not modelled",
-        ),
-        (
-            "/v1/invoices",
             format!("customer={customer}&transfer_data[destination]=acct_1"),
             "not modelled",
         ),

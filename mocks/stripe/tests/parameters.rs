@@ -45,8 +45,11 @@ fn a_parameter_that_is_not_modelled_is_accepted_and_marked() {
     assert_eq!(customer.kinds(), ["customer"]);
     let nested = "line_items[0][price_data][product_data][tax_details]";
     assert_marked(&session(&shop, &format!("{nested}[tax_code]=txcd_1")), 200, nested);
-    let field = "custom_fields[0][key]=k&custom_fields[0][type]=text&custom_fields[0][label][custom]=K";
-    assert_marked(&session(&shop, field), 200, "custom_fields");
+    assert_marked(
+        &session(&shop, "after_expiration[recovery][enabled]=true"),
+        200,
+        "after_expiration",
+    );
 }
 
 #[test]

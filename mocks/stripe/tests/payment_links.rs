@@ -78,3 +78,28 @@ fn a_link_with_a_recurring_price_sells_subscriptions_up_to_its_limit() {
     );
     assert_eq!(charged(&shop), [1000]);
 }
+
+#[test]
+fn a_session_that_stayed_open_counts_for_its_link_and_keeps_the_limit() {
+    let shop = TestProvider::open();
+    let once = shop.made("/v1/prices", "currency=usd&unit_amount=500&product_data[name]=Book");
+    let link = link(&shop, &once, "restrictions[completed_sessions][limit]=1");
+    for _ in 0..2 {
+        assert_eq!(
+            shop.post(&page(&link), "payment_method=pm_card_chargeDeclined").status,
+            402
+        );
+    }
+    let open = shop.get("/v1/checkout/sessions?status=open");
+    let pay = |at| {
+        shop.post(
+            &format!(
+                "/v1/test_helpers/checkout/sessions/{}/complete",
+                open.text(&format!("/data/{at}/id"))
+            ),
+            "",
+        )
+        .status
+    };
+    assert_eq!((pay(0), pay(1), shop.post(&page(&link), "").status), (200, 400, 400));
+}

@@ -265,3 +265,38 @@ fn users_text_stays_text_on_the_page() {
         &json!("url_invalid")
     );
 }
+
+#[test]
+fn a_change_of_plan_takes_back_a_cancellation_and_needs_a_quantity() {
+    for mode in ["flexible", "classic"] {
+        let shop = TestProvider::open();
+        let who = Subscriber::new(&shop, &format!("billing_mode[type]={mode}"));
+        let page = who.visit("");
+        assert_eq!(shop.post(&format!("{page}/update"), "quantity=0").status, 400);
+        shop.post(&format!("{page}/cancel"), "");
+        let changed = shop.post(
+            &format!("{page}/update"),
+            &format!("price={}", price(&shop, 10000, "year")),
+        );
+        assert_eq!((changed.status, changed.at("/cancel_at").is_null()), (200, true));
+        shop.pass(Duration::days(40));
+        assert_eq!(
+            shop.get(&format!("/v1/subscriptions/{}", who.subscription))
+                .text("/status"),
+            "active"
+        );
+    }
+}
+
+#[test]
+fn a_cancellation_at_the_periods_end_follows_a_new_period() {
+    let shop = TestProvider::open();
+    let who = Subscriber::new(&shop, "cancel_at_period_end=true");
+    let form = format!(
+        "items[0][id]={}&items[0][price]={}",
+        who.item,
+        price(&shop, 10000, "year")
+    );
+    let changed = shop.post(&format!("/v1/subscriptions/{}", who.subscription), &form);
+    assert_eq!(changed.at("/cancel_at"), changed.at("/items/data/0/current_period_end"));
+}

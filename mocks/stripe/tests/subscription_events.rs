@@ -177,3 +177,17 @@ fn a_refund_is_followed_by_its_updates() {
     let previous = &shop.last_event("refund.updated")["data"]["previous_attributes"];
     assert_eq!(previous["destination_details"]["card"]["reference_status"], "pending");
 }
+
+#[test]
+fn a_trigger_does_not_renew_a_subscription_that_shares_its_clock() {
+    let shop = TestProvider::open();
+    let clock = shop.made("/v1/test_helpers/test_clocks", "frozen_time=1800000000");
+    let (customer, price) = (
+        customer(&shop, "pm_card_visa", &format!("test_clock={clock}")),
+        price(&shop, 1000, "month"),
+    );
+    let [first, _] = [0, 1].map(|_| subscribe(&shop, &customer, &price, "").text("/id"));
+    let error = trigger(&shop, json!({"event": "invoice.paid", "subscription": first})).unwrap_err();
+    assert!(error.contains("shares its test clock"), "{error}");
+    assert_eq!(charged(&shop).len(), 2);
+}

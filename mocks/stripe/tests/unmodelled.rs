@@ -23,7 +23,6 @@ fn a_filter_of_stripe_that_is_ignored_or_rejected_is_marked() {
         ("products?type=good", 400, "`type`"),
         ("subscriptions?plan=p", 400, "`plan`"),
         ("subscriptions?automatic_tax[enabled]=true", 400, "`automatic_tax`"),
-        ("checkout/sessions?payment_link=plink_1", 400, "`payment_link`"),
         ("invoices/search?query=receipt_number:%221%22", 400, "`receipt_number`"),
         ("charges/py_1", 404, "a transfer"),
     ] {

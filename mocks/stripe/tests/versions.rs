@@ -92,7 +92,7 @@ fn each_field_ends_with_the_version_that_removed_it() {
         ),
         (&json!([]), json!(null))
     );
-    let form = format!("coupon={}", shop.made("/v1/coupons", "percent_off=10"));
+    let form = format!("coupon={}", shop.made("/v1/coupons", "percent_off=10&duration=forever"));
     assert_eq!(
         post(&shop, BASIL, "/v1/promotion_codes", &form).at("/coupon/percent_off"),
         10.0
@@ -133,7 +133,7 @@ fn older_parameters_work_and_errors_name_them_as_sent() {
     let made = subscribed(&shop);
     let (path, coupon) = (
         format!("/v1/subscriptions/{}", made.text("/id")),
-        shop.made("/v1/coupons", "percent_off=10"),
+        shop.made("/v1/coupons", "percent_off=10&duration=forever"),
     );
     let form = format!("coupon={coupon}");
     assert_eq!(post(&shop, BASIL, &path, &form).refusal().2, "parameter_unknown");
@@ -186,4 +186,45 @@ fn a_session_of_2020_names_plans_and_inline_amounts() {
     );
     assert_eq!(complete(&shop, &session(fee), "").text("/mode"), "payment");
     assert_eq!(charged(&shop), [700, 700]);
+}
+
+#[test]
+fn an_empty_older_parameter_asks_for_nothing() {
+    let shop = TestProvider::open();
+    let (coupon, price) = (shop.made("/v1/coupons", "percent_off=10&duration=forever"), price(&shop, 1000, "month"));
+    for (form, discounts) in [
+        (format!("coupon={coupon}&promotion_code="), 1),
+        (format!("coupon=&discounts[0][coupon]={coupon}"), 1),
+        ("coupon=&promotion_code=".to_owned(), 0),
+    ] {
+        let form = format!(
+            "customer={}&items[0][price]={price}&{form}",
+            customer(&shop, "pm_card_visa", "")
+        );
+        let made = post(&shop, "2024-06-20", "/v1/subscriptions", &form);
+        assert_eq!(
+            made.at("/discounts").as_array().map(Vec::len),
+            Some(discounts),
+            "{}",
+            made.body
+        );
+    }
+    assert_eq!(post(&shop, "2024-06-20", "/v1/customers", "coupon=").status, 200);
+}
+
+#[test]
+fn an_errors_payment_intent_has_older_fields_and_a_deleted_customer_has_none() {
+    let shop = TestProvider::open();
+    let form = "amount=500&currency=usd&payment_method=pm_card_chargeDeclined&confirm=true&payment_method_types[]=card";
+    let declined = post(&shop, "2020-03-02", "/v1/payment_intents", form);
+    assert_eq!(declined.text("/error/payment_intent/charges/data/0/status"), "failed");
+    let path = format!("/v1/customers/{}", shop.made("/v1/customers", ""));
+    shop.send(&request(Method::DELETE, &path, "", &[]));
+    assert_eq!(
+        get(&shop, "2020-03-02", &path)
+            .json
+            .as_object()
+            .map(serde_json::Map::len),
+        Some(3)
+    );
 }

@@ -87,6 +87,15 @@ pub(super) fn renew(context: &mut Context<'_, '_>) -> StripeResult<OperationResu
         );
         return Err(StripeError::invalid(message));
     }
+    let shares_clock = |other: Arc<Subscription>| {
+        other.clock == subscription.clock && other.id != subscription.id && !other.status.over()
+    };
+    if subscription.clock.is_some() && context.tx.list::<Subscription>().any(shares_clock) {
+        return Err(StripeError::invalid(format!(
+            "{} shares its test clock with another subscription, which would renew too; advance that clock instead",
+            subscription.id
+        )));
+    }
     own_clock::renew(context, &subscription)?;
     subscriptions::retrieve(context)
 }

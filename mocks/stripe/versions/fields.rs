@@ -32,7 +32,7 @@ pub(crate) fn with_older_fields(
     paths: &Paths<'_>,
     version: ApiVersion<'_>,
 ) -> RenderedObject {
-    if !version.is_before(CLOVER) {
+    if !version.is_before(CLOVER) || matches!(&rendered.thing, ObjectVersion::Customer(customer) if customer.deleted) {
         return rendered;
     }
     if let ObjectVersion::Event(event) = &rendered.thing {

@@ -60,14 +60,15 @@ pub(crate) fn translate_parameters<'f>(
         match row.translation {
             Translation::Renamed(old, new) => rename(&mut pairs, old, new, &mut renamed)?,
             Translation::Implies(given, name, value) => imply(&mut pairs, given, name, value),
-            Translation::NotModelled(name) if fields.get(name).is_some() => {
+            Translation::NotModelled(name) if pairs.iter().any(|(sent, value)| sent == name && !value.is_empty()) => {
                 let message = format!("`{name}` asks for something that is not modelled here.");
                 return Err(StripeError::invalid(message).unmodelled_param(name));
             }
-            Translation::NotModelled(_) => {}
+            Translation::NotModelled(name) => pairs.retain(|(sent, _)| sent != name),
             Translation::Computed(translate) => translate(tx, &mut pairs),
         }
     }
+    drop_needless_clearing(&mut pairs, &renamed);
     let fields = form::of_pairs(pairs).map_err(|invalid| StripeError::invalid(invalid.to_string()))?;
     let fields = Cow::Owned(fields);
     Ok(Translated { fields, renamed })
@@ -97,7 +98,7 @@ fn rename(pairs: &mut Pairs, old: &str, new: &str, renamed: &mut Vec<(String, St
             Some((list, _)) if value.is_empty() => list.to_owned(),
             _ => new.replace('*', index) + rest,
         };
-        if pairs.iter().any(|(other, _)| *other == today) {
+        if !value.is_empty() && pairs.iter().any(|(other, _)| *other == today) {
             let message = format!("You may only specify one of these parameters: {name}, {today}.");
             return Err(StripeError::invalid(message).param(name));
         }
@@ -105,6 +106,17 @@ fn rename(pairs: &mut Pairs, old: &str, new: &str, renamed: &mut Vec<(String, St
         renamed.push((today, sent));
     }
     Ok(())
+}
+
+/// Drops a renamed parameter that only clears what another one clears or sets, as in `coupon=X&promotion_code=`.
+fn drop_needless_clearing(pairs: &mut Pairs, renamed: &[(String, String)]) {
+    for (today, _) in renamed {
+        let empty = pairs.iter().position(|(name, value)| name == today && value.is_empty());
+        let uses = pairs.iter().filter(|(name, _)| matched(name, today).is_some()).count();
+        if let Some(place) = empty.filter(|_| uses > 1) {
+            pairs.remove(place);
+        }
+    }
 }
 
 /// Adds a parameter that is missing. `given` is the name that asks for it, or `name=value`, or empty for every request.
