@@ -264,6 +264,17 @@ pub(super) fn routes() -> Vec<Route> {
             .body(STRIPE_TRIGGER)
             .json(S::CREATED, TRIGGERED_EVENT)
             .errors(&[S::SERVICE_UNAVAILABLE]),
+        post("/_stripe/checkout", stripe::checkout)
+            .about("Pays a Checkout Session, or changes, renews or cancels its subscription, and returns the events without delivering them")
+            .query(IN_SCOPE)
+            .body(CHECKOUT_STAGE)
+            .json(S::CREATED, CHECKOUT_EVENTS)
+            .errors(&[S::SERVICE_UNAVAILABLE]),
+        post("/_stripe/events/{id}/copy", stripe::copy)
+            .about("Stores a second Event with the same content and a new id, without delivering it")
+            .query(IN_SCOPE)
+            .json(S::CREATED, COPIED_EVENT)
+            .errors(&[S::NOT_FOUND, S::SERVICE_UNAVAILABLE]),
         post("/_stripe/events/{id}/retry", stripe::retry)
             .about("Sends one of Stripe's events again, to all endpoints that want it")
             .query(IN_SCOPE)

@@ -269,6 +269,11 @@ pub(super) const STRIPE_TRIGGER: Type = object! {
 pub(super) const TRIGGERED_EVENT: Type = object! {
     event: FIELDS, events: List(&object! { id: Text, type: Text, endpoints: Count }), warnings: TEXTS,
 };
+pub(super) const CHECKOUT_STAGE: Type =
+    object! { session: Text, stage: Word(|| vec!["pay", "change", "renew", "cancel"]), run: Optional(&OrNull(&Count)) };
+pub(super) const CHECKOUT_EVENTS: Type =
+    object! { events: List(&FIELDS), return_url: OrNull(&Text), clock: Count, next: OrNull(&Text) };
+pub(super) const COPIED_EVENT: Type = object! { id: Text };
 pub(super) const RESENT_EVENT: Type = object! { id: Text, endpoints: Count };
 pub(super) const SEARCH_LAG: Type = object! { ids: TEXTS, lag: DURATION };
 pub(super) const HIDDEN_IDS: Type = object! { ids: TEXTS };

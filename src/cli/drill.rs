@@ -1,6 +1,7 @@
 //! `ackdrop drill` finds out where a workflow does something twice, and `ackdrop fix` repairs that in an n8n workflow file.
 
 mod accept;
+mod also;
 mod arguments;
 pub(super) mod config;
 mod file;
@@ -95,8 +96,11 @@ impl Drill {
             console.say(&warning);
         }
         let sweep = self.sweeper(drilled, &setup, console)?;
+        let event = self.event(drilled, server, sign, console)?;
+        let also = self.further_triggers(&event, &setup, console)?;
         let stop = progress.stop.clone();
         let options = |target| DrillOptions {
+            also: also.clone(),
             sweep: sweep.clone(),
             stop: stop.clone(),
             accepted: accepted.clone(),
@@ -107,7 +111,7 @@ impl Drill {
             return set.ok_or_else(early);
         }
         let target = progress
-            .unless_stopped(self.drill_target(drilled, server, &setup, sign, console))
+            .unless_stopped(self.drill_target(drilled, server, &setup, event))
             .await;
         let (options, steps) = (options(target.ok_or_else(early)??), progress.steps.clone());
         let mut set = DrillSet::default();

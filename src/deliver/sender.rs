@@ -162,23 +162,24 @@ impl HttpSender {
         target: &DeliveryTarget,
         http_request: &OutgoingRequest,
     ) -> Result<(StatusCode, Bytes), SendError> {
-        self.request_with(target, http_request, None).await
+        let (status, _, body) = self.request_with(target, http_request, None).await?;
+        Ok((status, body))
     }
 
-    /// Does the same, and releases the last byte of the body at a barrier if there is one.
+    /// Does the same, and also returns the headers. It releases the last byte of the body at a barrier if there is one.
     pub(crate) async fn request_with(
         &self,
         target: &DeliveryTarget,
         http_request: &OutgoingRequest,
         barrier: Option<Arc<Barrier>>,
-    ) -> Result<(StatusCode, Bytes), SendError> {
+    ) -> Result<(StatusCode, http::HeaderMap, Bytes), SendError> {
         let opened = self.open(&self.resolve(target).await?).await?;
         let answer = async {
             let head = opened.send_with(http_request, barrier).await?;
-            let (status, mut body) = (head.status, BytesMut::new());
+            let (status, headers, mut body) = (head.status, head.headers.clone(), BytesMut::new());
             match head.rest(&mut body).await {
                 Err(error) if error.what != SendErrorKind::TooLarge => Err(error),
-                _ => Ok((status, body.freeze())),
+                _ => Ok((status, headers, body.freeze())),
             }
         };
         match timeout(self.timeout, answer).await {

@@ -31,6 +31,8 @@ pub(crate) struct DrillOptions {
     /// Whether it did so on ports of its own, so that only what the drill starts can call it.
     pub(crate) is_private: bool,
     pub(crate) target: Arc<dyn Target>,
+    /// The further triggers of each job.
+    pub(crate) also: Vec<Arc<dyn Target>>,
     /// What finishes jobs that were left unfinished. It runs twice after each job.
     pub(crate) sweep: Option<Arc<dyn Target>>,
     pub(crate) worker: Option<WorkerCommands>,
@@ -69,6 +71,7 @@ impl DrillOptions {
             owns_server: false,
             is_private: false,
             target,
+            also: Vec::new(),
             sweep: None,
             worker: spec.worker_kill.clone().map(|kill| WorkerCommands { kill, start }),
             worker_env: BTreeMap::new(),
@@ -87,10 +90,16 @@ impl DrillOptions {
         self.target.traits()
     }
 
+    pub(crate) fn has_several_triggers(&self) -> bool {
+        self.spec.stripe_checkout || !self.also.is_empty()
+    }
+
     /// Returns whether a scenario only leads to a warning: it takes a person's doing, or a trigger that misfires.
     pub(crate) fn only_warns(&self, name: ScenarioName) -> bool {
         let is_second_start = !name.has_number() && name != ScenarioName::BASELINE && !name.is_extended();
-        (is_second_start && !self.traits().can_come_twice) || name.scenario.redelivery == Redelivery::ManualRetry
+        (is_second_start && name.scenario.needs.is_none() && !self.traits().can_come_twice)
+            || name.scenario.redelivery == Redelivery::ManualRetry
+            || name.scenario.has_second_event()
     }
 
     /// Returns the history of a scenario, without the deliveries that this target cannot have or the user has left out.
@@ -163,7 +172,7 @@ impl DrillOptions {
             TryReason::First | TryReason::WhileHeld => return None,
             TryReason::NextTick => self.traits().tick_interval,
             TryReason::Sweep => self.traits().sweep_interval,
-            TryReason::AfterError | TryReason::AfterSuccess | TryReason::ManualRetry => None,
+            TryReason::AfterError | TryReason::AfterSuccess | TryReason::ManualRetry | TryReason::SecondEvent => None,
         };
         self.spec
             .redeliver_after

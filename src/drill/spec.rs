@@ -70,6 +70,18 @@ pub(crate) struct DrillSpec {
     /// Trigger this Stripe event for each run and send it to the URL; -d then takes the fields of `ackdrop stripe trigger` as JSON
     #[arg(long, value_name = "EVENT", help_heading = "Event")]
     pub(crate) stripe_event: Option<String>,
+    /// Pay the Checkout Session that --setup prints, and send all its events to the URL; the buyer returns, and a subscription is changed, renewed and ended
+    #[arg(long, requires = "setup", conflicts_with_all = ["stripe_event", "data"], help_heading = "Event")]
+    pub(crate) stripe_checkout: bool,
+    /// Send only the checkout's events of these types, as your real endpoint gets them: checkout.session.completed,invoice.*
+    #[arg(long, value_name = "TYPES", value_delimiter = ',', requires = "stripe_checkout", help_heading = "Event")]
+    pub(crate) event_types: Vec<String>,
+    /// Do not visit the checkout's `success_url`
+    #[arg(long, requires = "stripe_checkout", help_heading = "Event")]
+    pub(crate) no_return_page: bool,
+    /// A further trigger for the same job: 'POST URL', which gets the event's body and headers, or a command; repeatable
+    #[arg(long, value_name = "WHAT", conflicts_with = "demo", help_heading = "Event")]
+    pub(crate) also: Vec<String>,
     /// Run only this scenario, at one call (2:no-answer) or at all (no-answer); repeatable
     #[arg(long, value_name = "SCENARIO", help_heading = "Scenarios")]
     pub(crate) only: Vec<ScenarioName>,
@@ -217,7 +229,8 @@ impl DrillSpec {
     fn without_password_in_script(&self, text: &str) -> String {
         let is_script = [&self.app, &self.setup, &self.state, &self.sweep]
             .iter()
-            .any(|script| script.as_deref() == Some(text));
+            .any(|script| script.as_deref() == Some(text))
+            || self.also.iter().any(|also| also == text);
         match self
             .database
             .as_ref()
@@ -235,16 +248,20 @@ impl DrillSpec {
     }
 
     pub(crate) fn headers(&self) -> Result<Vec<(String, String)>, String> {
-        let pairs = self.header.iter().map(|header| match header.split_once(':') {
-            Some((name, value)) => Ok((name.trim().to_owned(), value.trim().to_owned())),
-            None => Err(format!("`{header}` is no header; write 'Name: value'")),
-        });
-        pairs.collect()
+        parse_headers(&self.header)
     }
 }
 
+pub(crate) fn parse_headers(lines: &[String]) -> Result<Vec<(String, String)>, String> {
+    let pairs = lines.iter().map(|header| match header.split_once(':') {
+        Some((name, value)) => Ok((name.trim().to_owned(), value.trim().to_owned())),
+        None => Err(format!("`{header}` is no header; write 'Name: value'")),
+    });
+    pairs.collect()
+}
+
 pub(super) fn flag(name: &str, value: &Value) -> String {
-    let is_script = ["sweep", "app", "setup", "state"].contains(&name) || name.starts_with("worker-");
+    let is_script = ["sweep", "also", "app", "setup", "state"].contains(&name) || name.starts_with("worker-");
     match value {
         Value::String(url) if name == "database" && !matches!(url.parse(), Ok(DatabaseUrl::Sqlite(_))) => {
             "--database \"${DATABASE_URL:?}\" ".to_owned()

@@ -24,6 +24,8 @@ pub(crate) struct SessionOptions {
     /// The invoice that follows a one-time payment, if one is wanted.
     pub(crate) invoice: Option<InvoiceData>,
     pub(crate) fields: Vec<BuyerField>,
+    /// The API version of the request that created it. A drill sends its events in that version.
+    pub(crate) api_version: Option<Box<str>>,
 }
 
 /// The parameters of the invoice that follows a one-time payment.

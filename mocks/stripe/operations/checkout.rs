@@ -102,7 +102,7 @@ pub(super) fn read(context: &mut Context<'_, '_>, mode: SessionMode) -> StripeRe
         setup: None,
         subscription: None,
         terms: Arc::new(terms::terms(&params, mode)?),
-        options: Arc::new(checkout_options::read(&params, mode)?),
+        options: Arc::new(checkout_options::read(&params, mode, context.version)?),
         payment_link: None,
         metadata: Metadata::read(&params)?,
         id: new_id(context),

@@ -6,12 +6,13 @@ use crate::mocks::stripe::objects::{
     BuyerField, BuyerFieldKind, CustomField, InvoiceData, SessionMode, SessionOptions,
 };
 use crate::mocks::stripe::params::{FieldChange, Params};
+use crate::mocks::stripe::versions::ApiVersion;
 
 const MOST_FIELDS: usize = 3;
 /// The longest value of a custom field.
 pub(super) const LONGEST_VALUE: i64 = 255;
 
-pub(super) fn read(params: &Params<'_>, mode: SessionMode) -> StripeResult<SessionOptions> {
+pub(super) fn read(params: &Params<'_>, mode: SessionMode, version: ApiVersion<'_>) -> StripeResult<SessionOptions> {
     let updates = |name| match params.nested("customer_update")? {
         Some(update) => Ok(update.one_of(name, &["auto", "never"])? == Some("auto")),
         None => StripeResult::Ok(false),
@@ -27,6 +28,7 @@ pub(super) fn read(params: &Params<'_>, mode: SessionMode) -> StripeResult<Sessi
         updates_name: updates("name")?,
         invoice: invoice(params, mode)?,
         fields: fields(params)?,
+        api_version: version.name().map(Into::into),
     })
 }
 

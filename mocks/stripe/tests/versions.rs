@@ -191,7 +191,10 @@ fn a_session_of_2020_names_plans_and_inline_amounts() {
 #[test]
 fn an_empty_older_parameter_asks_for_nothing() {
     let shop = TestProvider::open();
-    let (coupon, price) = (shop.made("/v1/coupons", "percent_off=10&duration=forever"), price(&shop, 1000, "month"));
+    let (coupon, price) = (
+        shop.made("/v1/coupons", "percent_off=10&duration=forever"),
+        price(&shop, 1000, "month"),
+    );
     for (form, discounts) in [
         (format!("coupon={coupon}&promotion_code="), 1),
         (format!("coupon=&discounts[0][coupon]={coupon}"), 1),

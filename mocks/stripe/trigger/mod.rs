@@ -1,5 +1,6 @@
 //! Events on demand. A trigger runs the operations that cause an event, outside any attempt, so the objects exist and nothing is counted.
 
+mod checkout;
 mod subscription;
 mod table;
 
@@ -9,6 +10,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+pub(crate) use self::checkout::{CheckoutStep, copy_event};
 pub(crate) use self::subscription::BILLING_REASONS;
 use self::table::{CUSTOMER, EVENTS, Step};
 use super::context::{CallOrigin, Context, OperationResult};

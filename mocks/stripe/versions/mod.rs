@@ -26,6 +26,10 @@ impl<'v> ApiVersion<'v> {
         Self(name.filter(|name| name.len() >= 10 && name.bytes().take(10).enumerate().all(fits)))
     }
 
+    pub(crate) fn name(self) -> Option<&'v str> {
+        self.0
+    }
+
     /// Returns whether the version is older than the one of this date.
     pub(crate) fn is_before(self, date: &str) -> bool {
         self.0.is_some_and(|name| name[..10] < *date)

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::builder::PossibleValuesParser;
 use http::Method;
 
+use super::also::FurtherTrigger;
 use super::file::FileOptions;
 use super::fix_arguments::Fix;
 use crate::cli::CommandError;
@@ -51,6 +52,7 @@ Examples:
   ackdrop drill http://localhost:5678/webhook/order -d '{\"order\": \"{run}\", \"email\": \"b@example.com\"}'
   ackdrop drill http://localhost:3000/webhook --stripe-event checkout.session.completed --sign stripe:whsec_123
   ackdrop drill http://localhost:3000/webhook -d '{\"user\": \"{run}\"}' --app 'npm start' --setup './add-user {run}' --database sqlite:app.db
+  ackdrop drill http://localhost:3000/webhook --stripe-checkout --sign stripe:whsec_123 --app 'npm start' --setup './buy {run}' --database sqlite:app.db
   ackdrop drill -- python checkout.py '{run}'
   ackdrop drill workflow.json
   ackdrop drill workflows/ --junit drill.xml --markdown drill.md
@@ -91,6 +93,9 @@ impl Drill {
         if self.spec.stripe_event.is_some() && !has_url {
             return wrong("--stripe-event needs the URL of your webhook handler".to_owned());
         }
+        if self.spec.stripe_checkout && !has_url {
+            return wrong("--stripe-checkout needs the URL of your webhook handler".to_owned());
+        }
         let is_command = self
             .spec
             .workflow
@@ -119,8 +124,7 @@ impl Drill {
 
     /// Returns the method and the URL of a sweeper that is no command.
     pub(super) fn sweep_request(&self) -> Option<(Method, &str)> {
-        let (method, url) = self.spec.sweep.as_deref()?.split_once(' ')?;
-        Some((method.parse().ok()?, url.trim())).filter(|_| url.starts_with("http"))
+        request_line(self.spec.sweep.as_deref()?)
     }
 
     /// Returns the sweeper's file, if it is an n8n workflow beside others.
@@ -150,7 +154,11 @@ impl Drill {
             &self.spec.setup,
             &self.spec.state,
         ];
-        drilled == Drilled::Command || self.has_sweep_command(drilled) || commands.iter().any(|one| one.is_some())
+        let is_command = |text: &String| matches!(FurtherTrigger::parse(text), Ok(FurtherTrigger::Command(_)));
+        drilled == Drilled::Command
+            || self.has_sweep_command(drilled)
+            || self.spec.also.iter().any(is_command)
+            || commands.iter().any(|one| one.is_some())
     }
 
     fn has_sweep_command(&self, drilled: Drilled<'_>) -> bool {
@@ -183,6 +191,12 @@ impl Drill {
         let ignored = all.into_iter().chain(for_files).filter(|(_, applies, _)| *applies);
         Vec::from_iter(ignored.map(|(flag, _, why)| format!("{flag} has no effect: {why}")))
     }
+}
+
+/// Reads `POST URL`.
+pub(super) fn request_line(text: &str) -> Option<(Method, &str)> {
+    let (method, url) = text.split_once(' ')?;
+    Some((method.parse().ok()?, url.trim())).filter(|_| url.starts_with("http"))
 }
 
 /// Returns whether a name looks like a URL without its scheme: `localhost:5678/webhook`, `shop.example/order`.

@@ -7,6 +7,7 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Args as _, Command};
 use toml::Value;
 
+use super::also::FurtherTrigger;
 use super::arguments::Drill;
 use crate::input;
 
@@ -100,6 +101,17 @@ impl Added {
             (ArgAction::SetTrue, _) => return Err("must be true or false".to_owned()),
             (_, Value::Table(_) | Value::Array(_)) if name == "data" || name == "sweep-data" => {
                 self.flags.push(format!("--{name}={}", json(value, variable)?));
+            }
+            (_, Value::Table(_) | Value::Array(_)) if name == "also" => {
+                for one in value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice) {
+                    let one = json(one, variable)?;
+                    let text = one.as_str().map_or_else(|| one.to_string(), str::to_owned);
+                    if !(one.is_string() || one.is_object()) {
+                        return Err("takes texts in quotes or tables".to_owned());
+                    }
+                    FurtherTrigger::parse(&text)?;
+                    self.flags.push(format!("--{name}={text}"));
+                }
             }
             (ArgAction::Set, Value::Array(_)) => return Err("takes one value, not a list".to_owned()),
             _ => {

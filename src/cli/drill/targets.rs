@@ -1,40 +1,66 @@
-//! What starts the workflow and the sweeper, made from the arguments.
+//! What starts the workflow, its further triggers and the sweeper, made from the arguments.
 
 use std::sync::Arc;
 
+use http::Method;
 use serde::Deserialize as _;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
+use super::also::FurtherTrigger;
 use super::arguments::{Drill, Drilled};
 use super::server::{ProcessSetup, UsedServer};
 use super::worker;
 use crate::cli::stripe::TRIGGER_PATH;
 use crate::cli::{CommandError, Console, json_body};
 use crate::deliver::{AllowedHosts, DeliveryTarget, HttpSender, SigningSecret};
-use crate::drill::target::{CommandTarget, EventRequest, Target, TriggeredEvent, UrlTarget, without_placeholders};
+use crate::drill::target::{
+    CheckoutTarget, CommandTarget, EventRequest, Target, TriggeredEvent, UrlTarget, without_placeholders,
+};
 use crate::ledger::secrets;
 use crate::mocks::stripe::trigger::Trigger;
 
+/// What the drill's event is made from.
+pub(super) struct Event {
+    body: String,
+    triggered: Option<Arc<TriggeredEvent>>,
+    sign: Option<SigningSecret>,
+}
+
 impl Drill {
+    pub(super) fn event(
+        &self,
+        drilled: Drilled<'_>,
+        server: &UsedServer,
+        sign: Option<SigningSecret>,
+        console: &mut Console<'_>,
+    ) -> Result<Event, CommandError> {
+        let data = self.spec.data.as_deref();
+        let body = match drilled {
+            Drilled::Demo => r#"{"order": "{run}", "email": "b@example.com"}"#.to_owned(),
+            // A workflow file reads its event itself, and standard input can be read only once.
+            Drilled::File(_) if self.spec.also.is_empty() || data == Some("@-") => String::new(),
+            Drilled::Command => String::new(),
+            Drilled::Url(_) | Drilled::File(_) => body(data, console)?,
+        };
+        let triggered = self.triggered_event(server, &body)?.map(Arc::new);
+        Ok(Event { body, triggered, sign })
+    }
+
     pub(super) async fn drill_target(
         &self,
         drilled: Drilled<'_>,
         server: &UsedServer,
         setup: &ProcessSetup,
-        sign: Option<SigningSecret>,
-        console: &mut Console<'_>,
+        Event { body, triggered, sign }: Event,
     ) -> Result<Arc<dyn Target>, CommandError> {
-        let (url, body) = match (drilled, &server.own) {
+        let url = match (drilled, &server.own) {
             (Drilled::File(_), _) => unreachable!("each trigger of a file is a target of its own"),
-            (Drilled::Url(url), _) => (url.to_owned(), body(self.spec.data.as_deref(), console)?),
-            (Drilled::Demo, Some(suite)) => {
-                let url = worker::start(suite.addresses()).await?;
-                (url, r#"{"order": "{run}", "email": "b@example.com"}"#.to_owned())
-            }
+            (Drilled::Url(url), _) => url.to_owned(),
+            (Drilled::Demo, Some(suite)) => worker::start(suite.addresses()).await?,
             (Drilled::Demo, None) => unreachable!("the demo has a server of its own"),
             (Drilled::Command, _) => return Ok(command_target(self.spec.command.clone(), setup)),
         };
-        let triggered = self.triggered_event(server, &body)?;
+        let address = address(&url)?;
         let target = self.url_target(EventRequest {
             method: self.spec.request.clone(),
             url,
@@ -42,10 +68,57 @@ impl Drill {
             body,
             sign,
         })?;
-        Ok(Arc::new(match triggered {
-            Some(event) => target.with_triggered_event(event),
-            None => target,
-        }))
+        Ok(match triggered {
+            Some(event) => Arc::new(target.with_triggered_event(event)),
+            None if self.spec.stripe_checkout => {
+                Arc::new(CheckoutTarget::new(target, address, server.client.clone(), &self.spec))
+            }
+            None => Arc::new(target),
+        })
+    }
+
+    /// Returns the triggers of `--also`.
+    pub(super) fn further_triggers(
+        &self,
+        event: &Event,
+        setup: &ProcessSetup,
+        console: &mut Console<'_>,
+    ) -> Result<Vec<Arc<dyn Target>>, CommandError> {
+        let mut triggers = Vec::new();
+        for text in &self.spec.also {
+            let (method, url, own_body, headers) =
+                match FurtherTrigger::parse(text).map_err(|why| CommandError::Usage(format!("--also {why}")))? {
+                    FurtherTrigger::Request {
+                        method,
+                        url,
+                        body,
+                        headers,
+                    } => (method, url, body, headers),
+                    FurtherTrigger::Command(command) => {
+                        triggers.push(shell_target(&command, setup));
+                        continue;
+                    }
+                };
+            let shares_event = own_body.is_none() && method != Method::GET;
+            let mut target = self.url_target(EventRequest {
+                body: if shares_event {
+                    event.body.clone()
+                } else {
+                    body(own_body.as_deref(), console)?
+                },
+                headers: headers
+                    .map_or_else(|| self.spec.headers(), Ok)
+                    .map_err(CommandError::Usage)?,
+                sign: event.sign.clone().filter(|_| method != Method::GET),
+                method,
+                url,
+            })?;
+            if let Some(triggered) = event.triggered.clone().filter(|_| shares_event) {
+                target = target.with_triggered_event(triggered);
+            }
+            triggers.push(Arc::new(target.with_cookies()));
+        }
+        Ok(triggers)
     }
 
     /// Returns what makes the event of `--stripe-event`. `data` has the further fields of its trigger.
@@ -70,7 +143,6 @@ impl Drill {
             TRIGGER_PATH,
             &fields,
             flag,
-            unrelated_event(),
         )))
     }
 
@@ -90,10 +162,7 @@ impl Drill {
             return Ok(None);
         };
         let Some((method, url)) = self.sweep_request() else {
-            return Ok(Some(command_target(
-                ["sh", "-c", sweep].map(str::to_owned).to_vec(),
-                setup,
-            )));
+            return Ok(Some(shell_target(sweep, setup)));
         };
         let body = body(self.spec.sweep_data.as_deref(), console)?;
         let request = EventRequest {
@@ -116,9 +185,7 @@ impl Drill {
     }
 
     fn url_target(&self, request: EventRequest) -> Result<UrlTarget, CommandError> {
-        let parsed = DeliveryTarget::parse(&without_placeholders(&request.url));
-        let parsed =
-            parsed.map_err(|error| CommandError::Usage(format!("`{}` {error}", secrets::clean(&request.url))))?;
+        let parsed = address(&request.url)?;
         // The user has named this host, wherever it is.
         let sender = HttpSender::new(AllowedHosts::new(&[parsed.host().to_owned()]), []);
         let sender = sender.map_err(|error| CommandError::Usage(error.to_string()))?;
@@ -126,11 +193,13 @@ impl Drill {
     }
 }
 
-/// Returns the fields that make a Stripe event one that no payment handler acts on.
-fn unrelated_event() -> Value {
-    let product =
-        json!({"id": "prod_Unrelated{run}", "object": "product", "name": "Unrelated", "active": false, "metadata": {}});
-    json!({"id": "evt_Unrelated{run}", "type": "product.created", "data": {"object": product}})
+fn address(url: &str) -> Result<DeliveryTarget, CommandError> {
+    let parsed = DeliveryTarget::parse(&without_placeholders(url));
+    parsed.map_err(|error| CommandError::Usage(format!("`{}` {error}", secrets::clean(url))))
+}
+
+fn shell_target(command: &str, setup: &ProcessSetup) -> Arc<dyn Target> {
+    command_target(["sh", "-c", command].map(str::to_owned).to_vec(), setup)
 }
 
 fn command_target(words: Vec<String>, setup: &ProcessSetup) -> Arc<dyn Target> {

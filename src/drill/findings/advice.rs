@@ -2,12 +2,13 @@
 
 use super::cause::Cause;
 use super::history::{history, numbered};
+use super::trigger_advice;
 use crate::drill::assumption::{Assumed, Assumption};
 use crate::drill::observed::{EndKind, NodeAdvice, TryReason};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::Redelivery;
 use crate::drill::shell::quoted;
-use crate::drill::verdict::{Duplicate, Effect, Loss, ScenarioResult, has_failed_again};
+use crate::drill::verdict::{Duplicate, Effect, Loss, ScenarioResult, Verdict, has_failed_again};
 use crate::drill::wording::and;
 use crate::ledger::summary::Transport;
 use crate::terminal::printable;
@@ -63,7 +64,10 @@ pub(crate) fn for_duplicate(
         .map(|text| printable(text).to_string());
     let tell = "tell a person if the outcome is unknown";
     let named_node = by_node.node.filter(|_| by_node.fix.is_none());
+    let of_triggers = trigger_advice::for_call(outcome, all[0], duplicate);
+    let is_of_triggers = of_triggers.is_some();
     let fix = match cause {
+        _ if let Some(fix) = of_triggers => fix,
         _ if let Some(fix) = by_node.fix => {
             let key = (!effect.is_modelled())
                 .then(|| format!("If the service takes an idempotency key, make one from the {job} instead."));
@@ -162,7 +166,13 @@ pub(crate) fn for_duplicate(
         Some(node) => format!("{}: {fix}", printable(&node)),
         None => fix,
     };
-    (fix, flag(kind).filter(|_| is_sql || !effect.is_modelled()))
+    // Each trigger may rightly leave a line in a chat or a sheet.
+    let may_be_log =
+        is_of_triggers && cause == Cause::InBaseline && !["email", "payment"].contains(&effect.class.as_str());
+    (
+        fix,
+        flag(kind).filter(|_| is_sql || !effect.is_modelled() || may_be_log),
+    )
 }
 
 /// Returns the part of a guard that is missing, as the scenarios that pass show it.
@@ -173,7 +183,10 @@ fn guard(outcome: &DrillOutcome, failed: &[&ScenarioResult]) -> String {
     let passes = |wanted: &dyn Fn(Redelivery) -> bool| {
         outcome.results.iter().any(|result| {
             let (scenario, judgement) = (result.name.scenario, &result.judgement);
-            let is_wanted = !result.name.has_number() && !result.name.is_extended() && wanted(scenario.redelivery);
+            let is_wanted = !result.name.has_number()
+                && !result.name.is_extended()
+                && scenario.needs.is_none()
+                && wanted(scenario.redelivery);
             let has_failed = failed.iter().any(|other| other.name == result.name);
             is_wanted
                 && !has_failed
@@ -193,6 +206,11 @@ fn guard(outcome: &DrillOutcome, failed: &[&ScenarioResult]) -> String {
     match (remembers, excludes) {
         _ if only_lease => {
             format!("The claim ends while its job still runs. Do not let another run take it over. {review}")
+        }
+        _ if failed.iter().any(|result| result.name.scenario.repeats_webhooks()) => {
+            format!(
+                "Before each send in the webhook's handler, claim it in a database under a unique key made from the {job}. {review}"
+            )
         }
         (true, true) => format!(
             "The guard holds only after a success. Record each send before it is made, and keep that after a failure. {review}"
@@ -238,14 +256,20 @@ fn for_silent_loss(outcome: &DrillOutcome, result: &ScenarioResult, missing: &st
     let (run, name, event, job) = (&result.run, result.name, &outcome.event, outcome.job_name());
     let title = format!("{} can be lost unnoticed", capitalized(missing));
     let swallowed = "Do not swallow the error: tell a person, or end the job with an error.".to_owned();
-    if name.is_extended() {
+    if name.is_extended() || run.has_several_triggers() {
         let too_coarse = format!(
             "A lock, key or claim may be too coarse. Make it from the {job}, or end with an error if it is taken."
         );
         let fix = name.scenario.has_two_events().then_some(too_coarse);
+        let is_reordered = run.history.order().is_some();
+        let fix = fix.or_else(|| trigger_advice::for_data(outcome, result, Verdict::Lost).filter(|_| is_reordered));
+        let unfinished = format!(
+            "Record the end of the work too, and tell a person about each {event} that was begun and never ended."
+        );
+        let fix = fix.or((run.has_several_triggers() && run.has_try(TryReason::AfterError)).then_some(unfinished));
         return Advice::new(
             title,
-            numbered(&history(outcome, result, None)),
+            numbered(outcome, &history(outcome, result, None)),
             fix.unwrap_or(swallowed),
         );
     }

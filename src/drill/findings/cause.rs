@@ -125,8 +125,8 @@ pub(super) fn sender(outcome: &DrillOutcome, result: &ScenarioResult, duplicate:
 
 /// Says what happened: in one sentence for a basic scenario, and step by step for an extended one.
 pub(crate) fn evidence(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> String {
-    if result.name.is_extended() {
-        return numbered(&history(outcome, result, Some(duplicate)));
+    if result.name.is_extended() || result.run.has_several_triggers() {
+        return numbered(outcome, &history(outcome, result, Some(duplicate)));
     }
     let (run, story) = (&result.run, outcome.story(result.name));
     let (first, repeat) = (&duplicate.first.request, &duplicate.repeat.request);
@@ -155,8 +155,9 @@ pub(crate) fn evidence(outcome: &DrillOutcome, result: &ScenarioResult, duplicat
         _ if result.name.scenario.redelivery == Redelivery::Concurrent => "the second run",
         TryReason::NextTick => "the next tick",
         TryReason::ManualRetry => "the retry",
+        TryReason::AfterError if run.trigger_of(repeat.id).is_some() => "the webhook fails, and its retry",
         TryReason::AfterError => "the job fails, and its next run",
-        TryReason::AfterSuccess | TryReason::WhileHeld => "the second run",
+        TryReason::AfterSuccess | TryReason::WhileHeld | TryReason::SecondEvent => "the second run",
         TryReason::First if run.killed_after.is_some() => "the job comes back and",
         TryReason::First => "the workflow",
     };

@@ -1,27 +1,26 @@
 //! The findings about the application's own data. False alarms are their main risk, so each begins with its evidence.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use super::Finding;
 use super::advice::{Advice, flag};
-use super::history::history;
+use super::history::{history, numbered};
+use super::story::{Focus, story};
+use super::trigger_advice;
 use crate::drill::acceptance::{Occurrence, slug};
 use crate::drill::assumption::Assumed;
 use crate::drill::observed::{STATE_TABLE, TryReason};
 use crate::drill::outcome::DrillOutcome;
-use crate::drill::scenario::{Injection, ScenarioName};
-use crate::drill::verdict::data::{DataDoubt, Difference, Field, Measure, Total};
+use crate::drill::scenario::{Injection, Order, ScenarioName};
+use crate::drill::verdict::data::{DataDoubt, Difference, Field, Measure};
 use crate::drill::verdict::{Loss, ScenarioResult, Verdict};
-use crate::drill::wording::{and, counted, distinct, shortened, time_span};
+use crate::drill::wording::{and, distinct, shortened};
 use crate::ledger::secrets;
 use crate::ledger::summary::Category;
 use crate::terminal::printable;
 
 /// The most columns that one finding describes.
 const MAX_DESCRIBED: usize = 3;
-/// The most columns of the terminal that a value takes.
-const MAX_VALUE: usize = 40;
 
 type Case<'o> = (&'o ScenarioResult, &'o Difference);
 
@@ -79,18 +78,40 @@ fn finding(outcome: &DrillOutcome, verdict: Verdict, mut cases: Vec<Case<'_>>) -
         and(&changes.collect::<Vec<_>>())
     });
     let fields = and(&Vec::from_iter(differences.iter().map(|one| name(&one.field))));
+    let order = example.run.history.order();
     let title = match first.verdict {
+        _ if first.triggers.is_some() => format!("Two triggers of one {} each change {fields}", outcome.event),
+        Verdict::Diverged if matches!(order, Some(Order::OldEventsAgain | Order::OldEventLate)) => {
+            format!("An old event changes {fields} after the cancellation")
+        }
+        Verdict::Diverged if order.is_some() => format!("The result in {fields} depends on the order of the triggers"),
+        Verdict::Diverged if example.run.has_several_triggers() => {
+            format!("A repeated trigger changes the result in {fields}")
+        }
         Verdict::Duplicate => format!("One {} can change {fields} more than once", outcome.event),
         Verdict::Diverged => format!("A repeated {} changes the result in {fields}", outcome.event),
         _ => format!("The change to {fields} can be lost unnoticed"),
     };
-    let why = format!(
-        "Without a fault, {usual}. When {}, {found}.",
-        outcome.story(example.name)
-    );
+    let mut why = match first.triggers {
+        Some(_) => format!("With one of them, {usual}. Without any fault, {found}."),
+        None => format!(
+            "Without a fault, {usual}. When {}, {found}.",
+            outcome.story(example.name)
+        ),
+    };
+    let mut steps = match example.run.has_several_triggers() {
+        true => story(
+            outcome,
+            example,
+            Focus::Data(&Vec::from_iter(of_example.map(|(_, one)| *one))),
+        ),
+        false => history(outcome, example, None),
+    };
+    if example.run.has_several_triggers() {
+        why = format!("{why}\n{}", numbered(outcome, &steps));
+    }
     let mut scenarios: Vec<_> = cases.iter().map(|(result, _)| result.name).collect();
     scenarios.dedup();
-    let mut steps = history(outcome, example, None);
     steps.push(format!("In the end, {found}."));
     let flags = differences.iter().map(|one| assume(&one.field));
     Finding {
@@ -113,6 +134,7 @@ fn fix(outcome: &DrillOutcome, cases: &[Case<'_>]) -> String {
     let (job, (example, first)) = (outcome.job_name(), cases[0]);
     let is_race = cases.iter().all(|(result, _)| result.run.history.is_concurrent());
     match first.verdict {
+        _ if let Some(fix) = trigger_advice::for_data(outcome, example, first.verdict) => fix,
         Verdict::Lost => format!(
             "Record the {job} as done only in the transaction that makes this change, after all calls that can fail."
         ),
@@ -146,106 +168,14 @@ pub(crate) fn name(field: &Field) -> String {
 /// Returns the headline for a finding: `When the event arrives again, users.credits rises by 120, not 60.`
 pub(crate) fn headline(outcome: &DrillOutcome, finding: &Finding) -> Option<String> {
     let (first, scenario) = (finding.differences.first()?, finding.scenarios[0]);
-    let story = match scenario == ScenarioName::redelivered() {
-        true => format!("the {} arrives again", outcome.event),
-        false => outcome.story(scenario),
+    let story = match &first.triggers {
+        Some([one, other]) => format!("one {} brings {one} and {other}", outcome.event),
+        None => outcome.story(scenario).trim_end_matches(" after a success").to_owned(),
     };
     Some(format!("When {story}, {}.", first.summary()))
 }
 
 impl Difference {
-    /// Says what the baseline does to its field, and what this run has done: `rises by 60`, `rises by 120`.
-    pub(crate) fn changes(&self) -> [String; 2] {
-        [(&self.baseline, &self.found), (&self.found, &self.baseline)].map(|(own, other)| {
-            let parts: Vec<_> = self
-                .parts(own, other)
-                .into_iter()
-                .map(|(verb, amount)| format!("{verb} {amount}"))
-                .collect();
-            if parts.is_empty() {
-                "does not change".to_owned()
-            } else {
-                parts.join(" and ")
-            }
-        })
-    }
-
-    /// Says both at once: `users.credits rises by 120, not 60`.
-    pub(crate) fn summary(&self) -> String {
-        let ([usual, found], field) = (self.changes(), name(&self.field));
-        match (
-            &self.parts(&self.found, &self.baseline)[..],
-            &self.parts(&self.baseline, &self.found)[..],
-        ) {
-            ([(verb, _)], [(same, amount)]) if verb == same => format!("{field} {found}, not {amount}"),
-            _ => format!("{field} {found}, but without a fault it {usual}"),
-        }
-    }
-
-    /// Returns the verbs and amounts of a change. Of values, it has only those that the other change lacks.
-    fn parts(&self, own: &Total, other: &Total) -> Vec<(&'static str, String)> {
-        let verbs = match self.measure {
-            Measure::Value => {
-                let values: Vec<_> = own
-                    .values_beyond(other)
-                    .map(|value| self.shown(value, own.values[value], other))
-                    .collect();
-                return Vec::from_iter((!values.is_empty()).then(|| ("becomes", and(&values))));
-            }
-            Measure::Count => ["gains", "loses"],
-            Measure::Number | Measure::Shift => ["rises by", "falls by"],
-            Measure::Time => ["moves forward by", "moves back by"],
-        };
-        let moves = verbs
-            .into_iter()
-            .zip([own.rise, own.fall])
-            .filter(|(_, amount)| *amount > 0.0);
-        moves.map(|(verb, amount)| (verb, self.amount(amount))).collect()
-    }
-
-    fn amount(&self, amount: f64) -> String {
-        match self.measure {
-            Measure::Count if self.field.column.is_empty() => counted(amount as usize, "row"),
-            Measure::Count => counted(amount as usize, "item"),
-            Measure::Time => {
-                let unit = if amount < 2.0 * 86_400.0 { 3600.0 } else { 86_400.0 };
-                time_span(Duration::from_secs_f64((amount / unit).round() * unit))
-            }
-            // Twelve digits, so that no rounding error of a float shows.
-            _ => format!("{amount:.11e}").parse().unwrap_or(amount).to_string(),
-        }
-    }
-
-    /// Writes a value. Of a long one, it keeps the part in which it begins to differ from the values of another change.
-    fn shown(&self, value: &str, count: usize, other: &Total) -> String {
-        let column = self.field.column.rsplit('.').next().unwrap_or_default();
-        let cleaned = |value: &str| printable(&secrets::clean_header(column, value)).to_string();
-        let text = cleaned(value);
-        let in_common = |other: &String| {
-            text.chars()
-                .zip(cleaned(other).chars())
-                .take_while(|(a, b)| a == b)
-                .count()
-        };
-        let text = match other.values.keys().map(in_common).max() {
-            Some(common) if common > MAX_VALUE * 3 / 4 => ['…']
-                .into_iter()
-                .chain(text.chars().skip(common - MAX_VALUE / 4))
-                .collect(),
-            _ => text,
-        };
-        let shown = match value {
-            "NULL" => "empty".to_owned(),
-            "{now}" => "the current time".to_owned(),
-            _ => format!("\"{}\"", shortened(&text, MAX_VALUE)),
-        };
-        if count > 1 {
-            format!("{shown} ({count} times)")
-        } else {
-            shown
-        }
-    }
-
     /// Describes it for `--accept`, by a name that stays the same from drill to drill: `db/users/credits:repeated-event`.
     pub(super) fn occurrence_in(&self, outcome: &DrillOutcome, result: &ScenarioResult) -> Occurrence {
         let (run, history) = (&result.run, &result.run.history);
@@ -258,9 +188,12 @@ impl Difference {
         let parts = place.into_iter().chain([self.field.column.as_str()]).map(slug);
         let parts: Vec<_> = parts.filter(|part| !part.is_empty()).collect();
         let cause = match () {
+            () if self.triggers.is_some() => "no-fault",
+            () if matches!(history.order(), Some(Order::OldEventsAgain | Order::OldEventLate)) => "old-event",
+            () if history.order().is_some() && !history.is_concurrent() => "other-order",
             () if history.is_concurrent() || history.redelivers_while_held() => "concurrent-run",
             () if run.has_fault(Injection::FailRead) && !run.has_try(TryReason::AfterError) => "failed-read",
-            () if !run.faults.is_empty() && run.tries.len() == 1 => "retry",
+            () if !run.faults.is_empty() && run.tries.iter().all(|one| one.reason == TryReason::First) => "retry",
             () if !run.faults.is_empty() => "job-retry",
             () if (history.jobs() > 1 || history.restarts()) && !repeats_at_once(outcome, &self.field) => {
                 "short-memory"

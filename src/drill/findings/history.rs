@@ -2,6 +2,7 @@
 
 use super::advice::capitalized;
 use super::cause::{Cause, cause, manner};
+use super::story::{Focus, story};
 use crate::drill::observed::{Request, Run, Try, TryReason};
 use crate::drill::outcome::{CallName, DrillOutcome};
 use crate::drill::scenario::{Injection, Redelivery, ScenarioName};
@@ -11,6 +12,18 @@ use crate::drill::wording::{distinct, time_span};
 /// Returns the steps up to a duplicate, or all of them and the work that was lost.
 pub(crate) fn history(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: Option<&Duplicate>) -> Vec<String> {
     let (run, name) = (&result.run, result.continues.unwrap_or(result.name));
+    let missing = result.judgement.missing.first().filter(|_| duplicate.is_none());
+    let loss = missing.map(|call| {
+        format!(
+            "{} never goes through, and nobody is told",
+            outcome.names[*call].phrase()
+        )
+    });
+    if run.has_several_triggers() && result.continues.is_none() {
+        let mut steps = story(outcome, result, duplicate.map_or(Focus::Everything, Focus::Calls));
+        steps.extend(loss.map(|text| format!("{}.", capitalized(&text))));
+        return steps;
+    }
     // Each step stands at twice the id of its request, and a start behind the last request before it.
     let mut steps = vec![(0, arrival(outcome, name))];
     for one in run.tries.iter().skip(1) {
@@ -37,24 +50,22 @@ pub(crate) fn history(outcome: &DrillOutcome, result: &ScenarioResult, duplicate
             steps.push((repeat * 2, repetition(outcome, result, duplicate, &phrase)));
             end = repeat * 2;
         }
-        None => {
-            let missing = result
-                .judgement
-                .missing
-                .first()
-                .map(|call| outcome.names[*call].phrase());
-            steps.extend(missing.map(|call| (end, format!("{call} never goes through, and nobody is told"))));
-        }
+        None => steps.extend(loss.map(|text| (end, text))),
     }
     steps.sort_by_key(|(at, _)| *at);
     let told = steps.into_iter().filter(|(at, _)| *at <= end);
     distinct(told.map(|(_, text)| format!("{}.", capitalized(&text))))
 }
 
-/// Writes steps in one paragraph, each with its number.
-pub(super) fn numbered(steps: &[String]) -> String {
+/// Writes steps with their numbers. Those of several triggers are longer, so each gets a line.
+pub(super) fn numbered(outcome: &DrillOutcome, steps: &[String]) -> String {
     let steps = steps.iter().zip(1..).map(|(text, number)| format!("{number}. {text}"));
-    steps.collect::<Vec<_>>().join(" ")
+    let separator = if outcome.baseline.run.has_several_triggers() {
+        "\n"
+    } else {
+        " "
+    };
+    steps.collect::<Vec<_>>().join(separator)
 }
 
 fn arrival(outcome: &DrillOutcome, name: ScenarioName) -> String {
@@ -70,6 +81,8 @@ fn restart(outcome: &DrillOutcome, name: ScenarioName, run: &Run, one: &Try) -> 
     let event = &outcome.event;
     let text = match one.reason {
         TryReason::First | TryReason::WhileHeld | TryReason::ManualRetry => return None,
+        _ if let Some(webhook) = one.trigger => format!("{} arrives again", run.triggers[webhook].phrase()),
+        TryReason::SecondEvent => outcome.story(name),
         TryReason::AfterSuccess if name.scenario.has_event_between() || name.scenario.restarts() => outcome.story(name),
         TryReason::AfterError if run.killed_after.is_none() => format!("the job fails, and the {event} arrives again"),
         TryReason::AfterError | TryReason::AfterSuccess => format!("the {event} arrives again"),

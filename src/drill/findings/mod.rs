@@ -4,9 +4,12 @@ pub(crate) mod accept;
 mod advice;
 mod cause;
 pub(crate) mod data;
+mod data_wording;
 mod doubt_advice;
 mod gap_advice;
 mod history;
+pub(crate) mod story;
+mod trigger_advice;
 
 use std::mem::{Discriminant, discriminant};
 
@@ -185,6 +188,9 @@ fn finding(outcome: &DrillOutcome, key: Key, mut cases: Vec<Case<'_>>) -> Findin
             let title = match cause {
                 Cause::Race => format!("A race between events repeats {}", and(&names)),
                 Cause::FailedRead => format!("A failed read repeats {}", and(&names)),
+                _ if trigger_advice::for_call(outcome, example, duplicate).is_some() => {
+                    format!("Two triggers of one {} each send {}", outcome.event, and(&names))
+                }
                 _ if is_second_run => format!("A second run repeats {}", and(&names)),
                 _ => format!("{} can happen {}", capitalized(&and(&names)), times(most)),
             };

@@ -52,7 +52,8 @@ impl Run {
     /// Returns whether it has begun, and each fault at a call or a read has fired.
     pub(crate) fn has_fired(&self) -> bool {
         let mut unfired = self.faults.iter().filter(|log| log.state == FaultState::NotFired);
-        !self.tries.is_empty() && unfired.all(|log| matches!(log.fault.place, Place::EveryCall | Place::Recovery))
+        (!self.tries.is_empty() || self.has_several_triggers())
+            && unfired.all(|log| matches!(log.fault.place, Place::EveryCall | Place::Recovery))
     }
 
     pub(crate) fn has_fault(&self, kind: Injection) -> bool {

@@ -6,6 +6,7 @@ pub(crate) mod origin;
 mod request;
 mod run;
 pub(crate) mod trigger_end;
+mod triggers;
 
 pub(crate) use self::data::{DataChange, STATE_TABLE};
 #[cfg(test)]
@@ -15,3 +16,4 @@ pub(crate) use self::origin::{CallOrigin, NodeAdvice, NodeRole, Repeat, RepeatKi
 pub(crate) use self::request::Request;
 pub(crate) use self::run::{Company, Note, Run, RunFailure, Try, TryReason, created_ids, is_id_character};
 pub(crate) use self::trigger_end::{EndKind, TriggerEnd};
+pub(crate) use self::triggers::{JobTrigger, Stage, TriggerKind, WebhookDelivery};

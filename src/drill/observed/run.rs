@@ -8,6 +8,7 @@ use super::data::WatchedData;
 use super::fault_log::{FaultLog, FaultState};
 use super::request::Request;
 use super::trigger_end::{EndKind, TriggerEnd};
+use super::triggers::{JobTrigger, Stage, WebhookDelivery};
 use crate::drill::scenario::History;
 use crate::ledger::Fate;
 use crate::ledger::summary::Transport;
@@ -31,6 +32,12 @@ pub(crate) struct Run {
     pub(crate) responses: BTreeMap<u64, String>,
     /// Each start of the workflow, or of its sweeper.
     pub(crate) tries: Vec<Try>,
+    /// The stages that have begun, if its job has several triggers.
+    pub(crate) stages: Vec<Stage>,
+    /// The triggers of those stages, and the webhooks that were sent again.
+    pub(crate) triggers: Vec<JobTrigger>,
+    /// What the mocks have sent by themselves about its job.
+    pub(crate) webhooks: Vec<WebhookDelivery>,
     pub(crate) data: WatchedData,
     /// Each fault of its history.
     pub(crate) faults: Vec<FaultLog>,
@@ -88,6 +95,11 @@ pub(crate) enum Company {
 pub(crate) struct Try {
     pub(crate) reason: TryReason,
     pub(crate) job: usize,
+    pub(crate) stage: usize,
+    /// The index of its trigger, if the job has several.
+    pub(crate) trigger: Option<usize>,
+    /// Whether it began at the same moment as the try before.
+    pub(crate) is_simultaneous: bool,
     /// How far the clock of the mocks advanced before it.
     pub(crate) delay: Option<Duration>,
     /// The last request before it.
@@ -98,11 +110,11 @@ pub(crate) struct Try {
 }
 
 impl Try {
-    fn error(&self) -> Option<&TriggerEnd> {
+    pub(crate) fn error(&self) -> Option<&TriggerEnd> {
         self.end.as_ref().filter(|end| end.kind != EndKind::Success)
     }
 
-    fn is_running_at(&self, request: u64) -> bool {
+    pub(crate) fn is_running_at(&self, request: u64) -> bool {
         self.after < request && self.ended_after.is_none_or(|last| request <= last)
     }
 }
@@ -121,6 +133,8 @@ pub(crate) enum TryReason {
     NextTick,
     /// A person pressed Retry on a failed execution.
     ManualRetry,
+    /// The same news came in an event with a new id.
+    SecondEvent,
 }
 
 /// What kept a run from its end.
@@ -186,7 +200,13 @@ impl Run {
 
     /// Does the same for any of its jobs.
     pub(crate) fn final_error_of(&self, job: usize) -> Option<&TriggerEnd> {
-        let tries = || self.tries.iter().filter(|one| one.job == job);
+        let mut triggers = [None].into_iter().chain((0..self.triggers.len()).map(Some));
+        triggers.find_map(|trigger| self.final_error_at(job, trigger))
+    }
+
+    /// Does the same for one trigger of a job.
+    pub(crate) fn final_error_at(&self, job: usize, trigger: Option<usize>) -> Option<&TriggerEnd> {
+        let tries = || self.tries.iter().filter(|one| (one.job, one.trigger) == (job, trigger));
         let is_redelivery = |one: &&Try| matches!(one.reason, TryReason::AfterError | TryReason::AfterSuccess);
         match tries().rfind(is_redelivery) {
             Some(last) => last.error(),

@@ -40,7 +40,10 @@ impl DrillOutcome {
     pub(crate) fn story(&self, name: ScenarioName) -> String {
         let call = name.call.and_then(|call| self.names.get(call)).map(CallName::phrase);
         let read = name.read.map(|read| self.read_name(read).phrase());
-        let story = name.scenario.story.replace("{event}", &self.event);
+        let story = match self.baseline.run.has_several_triggers() {
+            true => name.scenario.story.replace("the {event}", "a trigger"),
+            false => name.scenario.story.replace("{event}", &self.event),
+        };
         let story = story.replace("{call}", &call.or(read).unwrap_or_default());
         match name.second {
             Some(second) => format!("{story}, and then {}", second.story),

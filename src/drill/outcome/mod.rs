@@ -132,10 +132,13 @@ impl DrillOutcome {
         let named_baseline = options.spec.only.iter().find(|name| **name == ScenarioName::BASELINE);
         let mut outcome = Self {
             // With watched data, `{run}` names whose rows these are, and not what arrives.
-            event: match options.spec.watches_data() {
-                true => "event".to_owned(),
-                false => options.traits().event_name.clone(),
-            },
+            event: match options.traits().event_name.as_str() {
+                name if options.spec.stripe_checkout => name,
+                name if name != "event" && !options.spec.watches_data() => name,
+                _ if options.has_several_triggers() => "job",
+                _ => "event",
+            }
+            .to_owned(),
             direct: DirectConnections::of(options, baseline.is_async),
             model_assumptions: model::assumptions(options, &baseline),
             has_delayed_retries: !baseline.is_async && options.delay_before(retry).is_some(),

@@ -1,11 +1,13 @@
 //! Which scenarios a drill runs, and which it leaves out.
 
 mod by_node;
+mod deliveries;
 mod obstacles;
 mod reads;
 mod recovery;
 
 use self::by_node::CallsByNode;
+pub(crate) use self::deliveries::{Batch, batches};
 use self::obstacles::{NEEDS_CLOCK, impossible, inapplicable};
 use self::reads::distinct_reads;
 pub(crate) use self::recovery::{Recovery, second_faults};
@@ -76,6 +78,17 @@ impl Plan {
         if !options.spec.only.is_empty() {
             plan.omit("all other scenarios", "left out by --only");
             return Ok(plan);
+        }
+        for webhook in baseline
+            .run
+            .webhooks
+            .iter()
+            .filter(|one| !baseline.run.has_accepted_webhook(&one.event_type))
+        {
+            plan.omit(
+                &webhook.event_type,
+                "its endpoint rejects this webhook even without a fault",
+            );
         }
         if sampled.len() < baseline.calls.len() {
             let calls = counted(baseline.calls.len() - sampled.len(), "call");

@@ -1,7 +1,8 @@
 //! Why a scenario makes no sense for a workflow, or cannot run in a drill.
 
+use crate::drill::observed::{TriggerKind, WebhookDelivery};
 use crate::drill::options::DrillOptions;
-use crate::drill::scenario::{Applies, Injection, Place, Redelivery, Scenario, ScenarioName, Subject};
+use crate::drill::scenario::{Applies, Injection, Needs, Order, Place, Redelivery, Scenario, ScenarioName, Subject};
 use crate::drill::verdict::Baseline;
 use crate::drill::wording::counted;
 use crate::ledger::summary::Transport;
@@ -13,6 +14,9 @@ pub(super) const NEEDS_CLOCK: &str = "needs --advance-clock, which moves the clo
 pub(super) fn inapplicable(options: &DrillOptions, baseline: &Baseline, name: ScenarioName) -> Option<String> {
     if name.scenario.redelivery == Redelivery::ManualRetry && !options.traits().is_hosted() {
         return Some("it needs a workflow file".to_owned());
+    }
+    if let Some(why) = name.scenario.needs.and_then(|needs| lacks(options, baseline, needs)) {
+        return Some(why.to_owned());
     }
     // An application without a database may keep everything in memory, so that a restart leaves nothing to compare.
     if name.scenario.restarts() && (options.spec.app.is_none() || options.spec.database.is_none()) {
@@ -49,11 +53,46 @@ pub(super) fn inapplicable(options: &DrillOptions, baseline: &Baseline, name: Sc
     Some(why.to_owned())
 }
 
+/// Says what a scenario needs, unless the job has that.
+fn lacks(options: &DrillOptions, baseline: &Baseline, needs: Needs) -> Option<&'static str> {
+    let run = &baseline.run;
+    let has_webhooks = run.webhooks.iter().any(WebhookDelivery::has_succeeded);
+    let shares_stage = || run.triggers.windows(2).any(|pair| pair[0].stage == pair[1].stage);
+    let (is_there, why) = match needs {
+        Needs::SeveralTriggers => (
+            run.has_several_triggers() && shares_stage(),
+            "it needs several triggers, from --stripe-checkout or --also",
+        ),
+        Needs::Stages => (run.stages.len() > 1, "it needs --stripe-checkout with a subscription"),
+        Needs::ReturnPage => (
+            run.has_trigger(TriggerKind::Return),
+            "it needs --stripe-checkout with a return page on the application's origin",
+        ),
+        Needs::MockEvents => (
+            options.traits().has_mock_events,
+            "it needs --stripe-checkout or --stripe-event",
+        ),
+        Needs::MockWebhooks => (has_webhooks, "the Stripe mock delivered no webhook in the baseline"),
+        Needs::AnyWebhooks => (
+            has_webhooks || run.has_trigger(TriggerKind::Event),
+            "it needs --stripe-checkout, or a webhook of the Stripe mock in the baseline",
+        ),
+    };
+    (!is_there).then_some(why)
+}
+
 /// Returns why this drill cannot run a scenario.
 pub(super) fn impossible(options: &DrillOptions, baseline: &Baseline, name: ScenarioName) -> Option<&'static str> {
     let (Scenario { fault, redelivery, .. }, target) = (name.scenario, options.traits());
     if name.scenario.lets_days_pass() {
         return (!options.may_advance_clock()).then_some(NEEDS_CLOCK);
+    }
+    // Stripe retries a webhook for three days, so most applications rightly rely on it.
+    if name.scenario.has_order(Order::WithoutWebhooks) && options.spec.only.is_empty() {
+        return Some("runs only on request, with --only");
+    }
+    if name.scenario.repeats_webhooks() {
+        return options.spec.once.then_some("left out by --once");
     }
     if options.only_warns(name) {
         return (options.spec.once && *redelivery != Redelivery::Concurrent).then_some("left out by --once");
@@ -82,6 +121,8 @@ fn lacks_other_event(options: &DrillOptions, baseline: &Baseline, scenario: &Sce
     let (target, is_concurrent) = (options.traits(), scenario.has_two_events());
     if !is_concurrent && !scenario.has_event_between() {
         None
+    } else if options.has_several_triggers() {
+        Some("jobs with several triggers run one at a time")
     } else if !target.can_come_twice {
         Some("its trigger sends one event at a time")
     } else if !target.names_run {

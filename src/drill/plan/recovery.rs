@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::drill::observed::{CallOrigin, Request, Run};
+use crate::drill::observed::{CallOrigin, Request, Run, TryReason};
 use crate::drill::options::DrillOptions;
 use crate::drill::scenario::{Injection, Point, ScenarioName, Subject, scenarios_for};
 use crate::drill::verdict::state::{Shape, request_shape, request_signature};
@@ -45,7 +45,7 @@ impl Recovery {
     /// Returns where a fault of this kind can follow in a run, if anywhere.
     pub(crate) fn find(options: &DrillOptions, baseline: &Baseline, run: &Run, fault: Injection) -> Option<Self> {
         let begins_after = match run.faults.is_empty() {
-            true => run.tries.get(1)?.after,
+            true => run.tries.iter().find(|one| one.reason != TryReason::First)?.after,
             false => *run.failed().first()?,
         };
         if fault == Injection::Kill {

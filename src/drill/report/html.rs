@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use super::escaped;
+use super::lanes::write_lanes;
 use super::limits::unwatched_database;
 use super::remarks::remarks;
 use super::summary::{accept_flags, acceptances, note, runtime, sentence, too_often};
@@ -133,7 +134,14 @@ fn write_table(outcome: &DrillOutcome, page: &mut String) -> Vec<ScenarioName> {
 
 fn write_finding(outcome: &DrillOutcome, finding: &Finding, page: &mut String) {
     let advice = &finding.advice;
-    let [title, why, fix] = [&advice.title, &advice.why, &advice.fix].map(|text| escaped(&text.replace('\n', " ")));
+    let [title, mut why, fix] = [&advice.title, &advice.why, &advice.fix].map(|text| escaped(&text.replace('\n', " ")));
+    if outcome.baseline.run.has_several_triggers() {
+        why = advice
+            .why
+            .lines()
+            .flat_map(|line| ["<span class=\"steps\">".to_owned(), escaped(line), "</span>".to_owned()])
+            .collect();
+    }
     let _ = write!(page, "<li><strong>{title}</strong>{why} <b>{fix}</b>");
     for line in acceptances(outcome, finding) {
         let _ = write!(page, "<p class=\"accepted\">{}</p>", escaped(&line));
@@ -186,7 +194,10 @@ fn write_scenarios(outcome: &DrillOutcome, linked: &[ScenarioName], page: &mut S
             "<section class=\"{class}\" id=\"{}\">\n<h2>{title}</h2>",
             anchor(result.name)
         );
-        write_timeline(outcome, result, &mut stories);
+        match result.run.has_several_triggers() {
+            true => write_lanes(outcome, result, &mut stories),
+            false => write_timeline(outcome, result, &mut stories),
+        }
         for difference in &result.judgement.data.differences {
             let _ = writeln!(
                 stories,

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::data;
 use super::limits::{assumptions, omissions, unwatched_database};
-use super::remarks::{extras, remarks, warnings};
+use super::remarks::{active_triggers, extras, remarks, warnings};
 use super::summary::{entries_to_accept, note, sentence, too_often};
 use super::table::{TableCell, table};
 use crate::drill::findings::accept::accepted_names;
@@ -72,6 +72,16 @@ pub(crate) fn json(outcome: &DrillOutcome) -> Value {
     }
     if let Some(baseline) = &outcome.baseline.data {
         shown["data"] = data::json(outcome, baseline);
+    }
+    if outcome.baseline.run.has_several_triggers() {
+        let (triggers, active) = (
+            outcome.baseline.run.triggers.iter().enumerate(),
+            active_triggers(outcome),
+        );
+        let triggers = triggers.map(
+            |(index, one)| json!({"stage": one.stage + 1, "name": one.name, "has_effect": active.contains(&index)}),
+        );
+        shown["triggers"] = triggers.collect();
     }
     let warnings = warnings(outcome);
     if !warnings.is_empty() || outcome.target.runtime.is_some() {

@@ -167,7 +167,10 @@ pub(crate) fn omissions(outcome: &DrillOutcome) -> Vec<String> {
         let why = "its run did not make the call that was to fail";
         (result.name.to_string(), why.to_owned())
     });
-    let omitted: Vec<_> = outcome.omitted.iter().cloned().chain(unfired).collect();
+    let omitted: Vec<_> = (outcome.omitted.iter().chain(&outcome.target_summary.omitted))
+        .cloned()
+        .chain(unfired)
+        .collect();
     let reasons = distinct(omitted.iter().map(|(_, why)| why.clone()));
     let of_reason = |reason: &String| {
         let names = omitted.iter().filter(|(_, why)| why == reason);

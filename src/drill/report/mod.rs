@@ -6,6 +6,7 @@ mod cases;
 mod data;
 pub(crate) mod html;
 mod json;
+mod lanes;
 pub(crate) mod limits;
 mod markdown;
 mod remarks;

@@ -1,6 +1,7 @@
 //! The last lines of a report: warnings, assumptions, and what was and was not tried.
 
 use super::limits::{assumptions, omissions};
+use crate::drill::findings::story::moments;
 use crate::drill::findings::{capitalized, data};
 use crate::drill::outcome::{CallName, DrillOutcome, network};
 use crate::drill::scenario::{Redelivery, ScenarioName};
@@ -55,6 +56,7 @@ pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {
         ("Note", when(!miscounted.is_empty(), &miscounted_note)),
         ("Note", when(has_handshake_note, &handshake_note)),
         ("Note", when(outcome.others > 0, others)),
+        ("Triggers", triggers(outcome)),
         ("Tried", when(has_run, &tried(outcome))),
     ];
     let not_tried = omissions(outcome).into_iter().map(|gap| ("Not tried", gap));
@@ -83,6 +85,7 @@ pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>
     let starter = outcome.target.starter;
     let runtime = outcome.target.runtime.as_ref().map_or("it", |runtime| runtime.name);
     let condition = |result: &ScenarioResult| match result.name.scenario.redelivery {
+        _ if result.name.scenario.has_second_event() => outcome.story(result.name),
         Redelivery::ManualRetry => "a person presses Retry after a lost response".to_owned(),
         Redelivery::Concurrent => "two executions overlap".to_owned(),
         _ => format!("{starter} twice"),
@@ -98,8 +101,15 @@ pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>
         });
         let differences = results().flat_map(|result| result.judgement.data.failures());
         let repeated = repeated.chain(differences.map(|one| format!("the change to {}", data::name(&one.field))));
+        let has_second_event = results().any(|result| result.name.scenario.has_second_event());
+        let fix = if has_second_event {
+            " That is rare. A claim on the payment, and not on the event's id, prevents it."
+        } else {
+            ""
+        };
+        let runtime = if has_second_event { "the application" } else { runtime };
         (
-            format!("If {wanted}, {runtime} repeats {}.", and(&distinct(repeated))),
+            format!("If {wanted}, {runtime} repeats {}.{fix}", and(&distinct(repeated))),
             results().map(|result| result.name).collect(),
         )
     };
@@ -187,6 +197,44 @@ fn costs(outcome: &DrillOutcome) -> Vec<String> {
             .max()?;
         (most > 1).then(|| format!("{} is sent up to {}", outcome.names[call].phrase(), times(most)))
     }))
+}
+
+/// Names the triggers that do something without a fault, and counts the others.
+fn triggers(outcome: &DrillOutcome) -> String {
+    let run = &outcome.baseline.run;
+    let stages = match run.stages.len() {
+        0 => return String::new(),
+        1 => String::new(),
+        stages => format!(" in {stages} stages"),
+    };
+    let names = distinct(
+        active_triggers(outcome)
+            .into_iter()
+            .map(|index| run.triggers[index].name.clone()),
+    );
+    let names = if names.is_empty() {
+        "none".to_owned()
+    } else {
+        and(&names)
+    };
+    format!(
+        "{}{stages}. In the baseline, {names} had an effect.",
+        run.triggers.len()
+    )
+}
+
+/// Returns the indexes of the triggers that make a call, or change compared data, without a fault.
+pub(super) fn active_triggers(outcome: &DrillOutcome) -> Vec<usize> {
+    let compared = outcome
+        .baseline
+        .data
+        .as_ref()
+        .map(|data| data.compared())
+        .unwrap_or_default();
+    let moments = moments(&outcome.baseline.run).into_iter();
+    let active =
+        moments.filter(|one| !one.calls().is_empty() || one.edits.iter().any(|edit| compared.contains(&edit.field)));
+    active.filter_map(|moment| moment.tries[0].trigger).collect()
 }
 
 fn tried(outcome: &DrillOutcome) -> String {

@@ -118,6 +118,7 @@ fn name(outcome: &DrillOutcome, request: &std::sync::Arc<Request>, run: &str) ->
 fn write_try(outcome: &DrillOutcome, result: &ScenarioResult, one: &Try, page: &mut String) {
     let event = &outcome.event;
     let text = match one.reason {
+        _ if let Some(webhook) = one.trigger => format!("Stripe sent {} again.", result.run.triggers[webhook].phrase()),
         TryReason::AfterError => {
             let end = result
                 .run

@@ -3,9 +3,12 @@
 mod crash;
 mod delivery;
 mod settle;
+mod stages;
 mod sweep;
 mod watch;
+mod webhooks;
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,12 +26,12 @@ use crate::client::ClientError;
 use crate::drill::error::DrillError;
 use crate::drill::observed::{Note, Request, Run, RunFailure, TriggerEnd, TryReason};
 use crate::drill::plan::Recovery;
-use crate::drill::scenario::{History, LATER_WORK, Place, ScenarioName, Step};
+use crate::drill::scenario::{History, LATER_WORK, Order, Place, ScenarioName, Step};
 use crate::drill::target::{ProcessTree, RunSetup};
 use crate::drill::verdict::Baseline;
 
 /// How long nothing must come when nothing is expected, if each call shows its run. A later call still counts for the right run.
-const SHORT_QUIET: Duration = Duration::from_millis(200);
+pub(super) const SHORT_QUIET: Duration = Duration::from_millis(200);
 /// The same where some call does not show its run.
 const CAREFUL_QUIET: Duration = Duration::from_secs(1);
 /// The time between two looks at processes and timers.
@@ -59,8 +62,8 @@ fn run_setup(baseline: &Baseline, history: &History) -> RunSetup {
         _ => None,
     });
     match waiting_node {
-        _ if history.is_concurrent() && history.jobs() == 1 => RunSetup::Twice,
-        _ if history.is_concurrent() => RunSetup::Concurrent,
+        _ if history.starts_twice() && history.jobs() == 1 => RunSetup::Twice,
+        _ if history.starts_twice() => RunSetup::Concurrent,
         Some(node) if !history.redelivers_while_held() => RunSetup::ShortTimeout(node.name.clone()),
         _ => RunSetup::Plain,
     }
@@ -125,6 +128,9 @@ pub(super) fn play<'s>(
             notes: Vec::new(),
             watch: None,
             crashes: 0,
+            fixed_pause: None,
+            webhook_bodies: HashMap::new(),
+            webhook_rule: None,
         };
         let result = execution.perform(&history.steps[played..], recovery.as_ref()).await;
         session.keep_rejections().await?;
@@ -167,6 +173,12 @@ struct Execution<'s> {
     watch: Option<Watch>,
     /// How often the application has ended by itself.
     crashes: usize,
+    /// How long nothing must come now, between the triggers or the stages of a job.
+    fixed_pause: Option<Duration>,
+    /// What the mocks have sent meanwhile, by the id of the event.
+    webhook_bodies: HashMap<String, String>,
+    /// The id of the rule that drops their webhooks.
+    webhook_rule: Option<String>,
 }
 
 impl Execution<'_> {
@@ -179,17 +191,17 @@ impl Execution<'_> {
         self.prepare().await?;
         self.begun = Instant::now();
         self.deadline = self.begun + options.spec.timeout;
-        for step in steps {
-            match *step {
-                Step::Fault(fault) => self.faults.arm(fault, recovery, &self.run).await?,
-                Step::Start { job } => self.start(TryReason::First, job),
-                Step::Deliver { job, trigger } => self.deliver(job, trigger).await?,
-                Step::Redeliver { job, when } => self.redeliver(job, when).await?,
-                Step::Advance(time) => self.advance(time).await?,
-                Step::Restart => self.restart_app().await?,
-                Step::Sweep => self.sweep_and_tick().await?,
+        loop {
+            if options.has_several_triggers() {
+                self.begin_stage().await?;
             }
-            self.faults.end_outages();
+            let is_first_stage = self.run.last_stage() == 0;
+            for step in steps.iter().filter(|step| is_first_stage || !step.is_played_once()) {
+                self.play_step(*step, recovery).await?;
+            }
+            if !self.has_next_stage() {
+                break;
+            }
         }
         self.settle(true).await?;
         // If the next run begins with a reset, the providers must do their later work now.
@@ -198,6 +210,25 @@ impl Execution<'_> {
             self.advance(LATER_WORK).await?;
         }
         Ok(())
+    }
+
+    async fn play_step(&mut self, step: Step, recovery: Option<&Recovery>) -> Result<(), Interruption> {
+        match step {
+            Step::Fault(fault) => self.faults.arm(fault, recovery, &self.run).await?,
+            Step::Arrange(Order::WithoutWebhooks) => self.drop_webhooks().await?,
+            // The delivery that follows reads these steps.
+            Step::Arrange(_) => {}
+            Step::Start { .. } if self.run.has_several_triggers() => {}
+            Step::Start { job } => _ = self.start(TryReason::First, job),
+            Step::Deliver { job, trigger } => self.deliver(job, trigger).await?,
+            Step::Redeliver { job, when } => self.redeliver(job, when).await?,
+            Step::ResendWebhooks => self.resend_webhooks().await?,
+            Step::Advance(time) => self.advance(time).await?,
+            Step::Restart => self.restart_app().await?,
+            Step::Sweep => self.sweep_and_tick().await?,
+        }
+        self.faults.end_outages();
+        self.retry_failed_webhooks().await
     }
 
     async fn advance(&mut self, time: Duration) -> Result<(), ClientError> {
@@ -212,7 +243,10 @@ impl Execution<'_> {
         self.run.notes.extend(self.trees.first().map(|_| Note::LeftProcesses));
         self.run.ended = Some(Instant::now().into_std());
         self.session.keep_until_end(self.trees);
-        let disarmed = self.faults.disarm().await;
+        let mut disarmed = self.faults.disarm().await;
+        if let Some(rule) = &self.webhook_rule {
+            disarmed = disarmed.and(self.session.rules.release(&self.session.options.client, rule).await);
+        }
         let mut record = self.session.recorder.lock();
         record.set_active(self.index, false);
         record.fill(&mut self.run);
@@ -225,7 +259,11 @@ impl Execution<'_> {
             Err(Interruption::Error(error)) => return Err(error),
         }
         let boundary = self.boundary.unwrap_or(self.run.ended_after);
-        let mut late = self.run.requests.iter().filter(|request| request.id > boundary);
+        let is_late = |request: u64| match self.run.has_several_triggers() {
+            true => !(self.run.tries.iter()).any(|one| one.trigger.is_some() && one.is_running_at(request)),
+            false => request > boundary,
+        };
+        let mut late = self.run.requests.iter().filter(|request| is_late(request.id));
         // After a fault, a late call may be a retry, which says nothing about the baseline.
         let counts = |request: &Arc<Request>| match self.run.history.is_baseline() {
             true => request.wrote(),

@@ -22,6 +22,7 @@ mod scheduler;
 mod session;
 #[cfg(test)]
 pub(crate) mod testing;
+mod trigger_checks;
 mod watcher;
 
 pub(crate) use self::injector::OTHER_KEY_TRIES;

@@ -37,6 +37,11 @@ fn calls(run: &Run) -> String {
 
 async fn remedies(options: &DrillOptions, run: &Run) -> Result<Vec<String>, ClientError> {
     let target = options.traits();
+    if options.spec.stripe_checkout {
+        let remedy =
+            "Check that the URL is that of its webhook handler, and that --database is the one that it writes to.";
+        return Ok(vec![remedy.to_owned()]);
+    }
     if options.spec.watches_data() {
         let remedy = "Check that the event matches one of its users or orders, which --setup can add, and that the drill watches what it writes to.";
         return Ok(vec![remedy.to_owned()]);

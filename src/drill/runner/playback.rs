@@ -4,7 +4,7 @@ use super::rules::rejected_at_envelope;
 use crate::drill::observed::{Request, Run};
 use crate::drill::options::DrillOptions;
 use crate::drill::plan::Recovery;
-use crate::drill::scenario::{History, Injection, Place};
+use crate::drill::scenario::{History, Injection, Order, Place};
 use crate::drill::verdict::Baseline;
 
 #[derive(Debug, Default)]
@@ -28,19 +28,21 @@ impl From<History> for Playback {
 impl Playback {
     /// Returns whether a fault of it could meet a request of another client, because that request does not show its run.
     pub(super) fn may_hit_others(&self, baseline: &Baseline) -> bool {
-        self.history.faults().any(|fault| match fault.place {
-            Place::Read(read) => !baseline.reads[read].is_marked,
-            Place::Recovery => self
-                .recovery
-                .iter()
-                .flat_map(|one| &one.targets)
-                .any(|one| !one.is_marked),
-            Place::Call(call) if rejected_at_envelope(baseline, fault).is_some() => {
-                let recipient = baseline.calls[call].request.summary.changes.last();
-                recipient.is_some_and(|last| !last.target.contains(&baseline.run.id))
-            }
-            Place::Call(_) | Place::EveryCall => false,
-        })
+        let drops_webhooks = self.history.order() == Some(Order::WithoutWebhooks) && !baseline.run.webhooks.is_empty();
+        drops_webhooks
+            || self.history.faults().any(|fault| match fault.place {
+                Place::Read(read) => !baseline.reads[read].is_marked,
+                Place::Recovery => self
+                    .recovery
+                    .iter()
+                    .flat_map(|one| &one.targets)
+                    .any(|one| !one.is_marked),
+                Place::Call(call) if rejected_at_envelope(baseline, fault).is_some() => {
+                    let recipient = baseline.calls[call].request.summary.changes.last();
+                    recipient.is_some_and(|last| !last.target.contains(&baseline.run.id))
+                }
+                Place::Call(_) | Place::EveryCall => false,
+            })
     }
 
     /// Returns whether no other run may be under way beside it.

@@ -8,9 +8,9 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::argument_trials::run_without_fault;
-use super::executor::execute;
-use super::no_write;
+use super::executor::{SHORT_QUIET, execute};
 use super::session::{Pace, Session};
+use super::{no_write, trigger_checks};
 use crate::client::ClientError;
 use crate::drill::assumption::{Assumed, Assumption};
 use crate::drill::error::DrillError;
@@ -35,7 +35,8 @@ pub(super) const PLAIN_RUNS: usize = 3;
 pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Baseline, Option<Doubt>), DrillError> {
     let options = session.options;
     session.recorder.lock().neighbours = None;
-    let mut first = fault_free(session, &Baseline::default(), pace).await?;
+    let stepwise = |trigger_pause| Pace { trigger_pause, ..pace };
+    let mut first = fault_free(session, &Baseline::default(), stepwise(SHORT_QUIET)).await?;
     let mut provisional = Baseline::new(first.clone(), &first, &options.spec.assume);
     provisional.data = first_data(session, &first, pace).await?;
     let has_only_data = provisional.calls.is_empty() && provisional.data.is_some();
@@ -46,10 +47,15 @@ pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
         ));
     }
     let (assumptions, mut data) = (assumptions(options, &provisional), provisional.data.clone());
+    if first.has_several_triggers() && (provisional.is_async || data.as_ref().is_some_and(|data| data.is_late)) {
+        // Work that follows a response can be told from the next trigger's only after the whole quiet time.
+        first = fault_free(session, &provisional, stepwise(pace.quiet)).await?;
+        data.iter_mut().for_each(|data| data.add_plain_run(&first));
+    }
     let (mut retries, mut only_at_first) = (0..2, Vec::new());
     let (mut baseline, doubt) = loop {
         let begun = Instant::now();
-        let mut second = fault_free(session, &provisional, pace).await?;
+        let mut second = fault_free(session, &provisional, stepwise(SHORT_QUIET)).await?;
         data.iter_mut().for_each(|data| data.add_plain_run(&second));
         session.recorder.lock().fill(&mut first);
         let neighbours = match options.is_private {
@@ -97,6 +103,7 @@ pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
     session.argument_trials().complete(&mut baseline);
     model::check_baseline(options, &baseline).map_err(|error| explained(error, &baseline.run))?;
     complete_baseline(options, &mut baseline);
+    trigger_checks::run_without_suspects(session, &mut baseline, pace).await?;
     let may_hide_queue = !(options.is_self_contained() || options.traits().is_hosted() || baseline.calls.is_empty());
     if !baseline.is_async && may_hide_queue {
         baseline.is_async = ends_early(session, &baseline, pace).await?;
@@ -260,6 +267,9 @@ async fn fault_free(session: &Session<'_>, baseline: &Baseline, pace: Pace) -> R
     let mut run = run_without_fault(session, baseline, pace).await?;
     run.responses = responses(session, &run).await?;
     session.note_baseline(&run);
+    if run.has_several_triggers() && run.failure.is_none() {
+        trigger_checks::check(session.options, &run).map_err(|error| explained(error, &run))?;
+    }
     match (&run.failure, run.final_error()) {
         (Some(RunFailure::Timeout(limit)), _) => Err(DrillError::Workflow(format!(
             "the workflow was still busy after {} s; --timeout gives it longer. If others use this ackdrop, too, a scope of its own leaves them out (--scope)",

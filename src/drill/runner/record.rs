@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use crate::drill::observed::{Company, Request, Run, created_ids, is_id_character};
+use crate::drill::observed::{Company, Request, Run, WebhookDelivery, created_ids, is_id_character};
 use crate::drill::verdict::Neighbours;
 use crate::ledger::Outcome;
 
@@ -45,6 +45,8 @@ pub(crate) struct Record {
     shared_requests: BTreeSet<u64>,
     /// The scheduled work of providers, by id.
     later_work: BTreeMap<u64, Request>,
+    /// The webhooks that the mocks have sent, by id.
+    deliveries: BTreeMap<u64, WebhookDelivery>,
     /// The last request that can belong to a run, once the runs are over.
     last_of_runs: Option<u64>,
     revision: u64,
@@ -176,6 +178,13 @@ impl Record {
         self.runs.iter().flat_map(|run| run.ids.clone()).collect()
     }
 
+    pub(crate) fn deliveries_after(&self, id: u64) -> Vec<WebhookDelivery> {
+        self.deliveries
+            .range(id.saturating_add(1)..)
+            .map(|(_, delivery)| delivery.clone())
+            .collect()
+    }
+
     /// Returns the highest id so far.
     pub(crate) fn last_id(&self) -> u64 {
         self.requests.last_key_value().map_or(0, |(id, _)| *id)
@@ -268,6 +277,11 @@ impl Record {
         self.revision = revision;
         if let Some(work) = Request::read_later_work(event) {
             self.later_work.insert(work.id, work);
+        } else if let Some(delivery) = WebhookDelivery::read(event) {
+            // The webhooks about a setup's calls are no part of its job.
+            if self.aside.is_none() || self.deliveries.contains_key(&delivery.id) {
+                self.deliveries.insert(delivery.id, delivery);
+            }
         } else if let Some(request) =
             Request::read(event).filter(|request| self.last_of_runs.is_none_or(|last| request.id <= last))
         {

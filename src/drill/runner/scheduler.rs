@@ -32,6 +32,8 @@ use crate::terminal::printable_lines;
 const MORE_RACES: usize = 3;
 /// How often an event arrives twice at once if the data is watched. No call may be there to keep the two in step.
 pub(crate) const DATA_RACES: usize = 5;
+/// About how long each of several triggers adds to a scenario.
+const TRIGGER_TIME: Duration = Duration::from_millis(250);
 /// About how long a hosted target takes to start again.
 const RESTART: Duration = Duration::from_secs(8);
 
@@ -84,6 +86,14 @@ pub(crate) async fn run(
         error = session.recorder.follow(stream) => Err(error.into()),
         ended = scheduler.drill(&mut outcome) => ended,
     };
+    let last_lines = session.worker.last_output();
+    let ended = ended.map_err(|error| match options.has_several_triggers() && !last_lines.is_empty() {
+        true => error.map_text(|text| match text.contains(&last_lines) {
+            true => text.to_owned(),
+            false => text.to_owned() + &last_lines.replace("The end of its", "The end of the application's"),
+        }),
+        false => error,
+    });
     session.worker.kill().await;
     let ended = ended.map_err(|error| error.map_text(|text| options.spec.without_password(text)));
     let rejections = session.rejections().await;
@@ -264,18 +274,19 @@ impl Scheduler<'_> {
             true => MORE_RACES,
             false => 0,
         };
-        for _ in 0..rounds {
-            let race = outcome
-                .results
-                .iter()
-                .find(|result| result.name.scenario.redelivery == Redelivery::Concurrent);
+        let races = outcome.results.iter().map(|result| result.name);
+        let races: Vec<_> = races
+            .filter(|name| name.scenario.redelivery == Redelivery::Concurrent)
+            .collect();
+        for name in races.iter().cycle().take(rounds * races.len()) {
+            let race = outcome.result(*name);
             // An accepted duplicate of one call must not end the search for that of another.
             let is_open = |race: &&ScenarioResult| {
                 let is_acceptable = race.verdict().is_failure() && outcome.may_accept;
                 (race.verdict() > Verdict::Inconclusive || is_acceptable) && !self.is_aborted
             };
             let Some(race) = race.filter(is_open) else {
-                break;
+                continue;
             };
             let known = race.judgement.failures();
             let again = self.run_alone(outcome, race.name).await?;
@@ -291,8 +302,9 @@ impl Scheduler<'_> {
         for name in names.into_iter().filter(|_| !self.is_aborted) {
             let lost = outcome.results.iter().find(|result| {
                 let scenario = result.name.scenario;
-                (result.name.call, scenario.point, scenario.fault)
-                    == (name.call, name.scenario.point, name.scenario.fault)
+                name.call.is_some()
+                    && (result.name.call, scenario.point, scenario.fault)
+                        == (name.call, name.scenario.point, name.scenario.fault)
             });
             let stays_green = lost
                 .and_then(|lost| lost.run.first_end())
@@ -336,6 +348,7 @@ impl Scheduler<'_> {
             .count();
         // A scenario about data has several rounds, a pause or a restart.
         let overhead = Duration::from_millis(if outcome.baseline.data.is_some() { 1500 } else { 300 });
+        let overhead = overhead + TRIGGER_TIME * times(outcome.baseline.run.triggers.len());
         let runs = (outcome.baseline.run.took * 2 + overhead) * times(outcome.pending.len().div_ceil(jobs.min(2)));
         if self.session.options.traits().is_hosted() {
             let kills = outcome

@@ -53,6 +53,8 @@ pub(crate) struct Pace {
     /// Whether the run also waits that long at its end when nothing is expected.
     pub(crate) is_patient: bool,
     pub(crate) hold_limit: Duration,
+    /// How long nothing must come between two triggers of a job. A pause shows which of them has done what.
+    pub(crate) trigger_pause: Duration,
     /// False for a run within another run.
     pub(crate) may_advance_clock: bool,
 }
@@ -63,6 +65,7 @@ impl Pace {
             quiet: options.spec.quiet,
             is_patient: false,
             hold_limit: options.spec.hold_limit,
+            trigger_pause: Duration::ZERO,
             may_advance_clock: true,
         }
     }
@@ -167,7 +170,7 @@ impl<'o> Session<'o> {
 
     /// Remembers a run without a fault if it has failed, and forgets an earlier one.
     pub(crate) fn note_baseline(&self, run: &Run) {
-        let has_failed = run.failure.is_none() && run.final_error().is_some();
+        let has_failed = run.failure.is_none() && run.final_error().is_some() && !run.has_several_triggers();
         *self.failed_baseline.lock().unwrap_or_else(PoisonError::into_inner) = has_failed.then(|| run.clone());
     }
 

@@ -7,6 +7,8 @@ use super::Injection;
 use crate::duration;
 
 /// The steps of one run. Jobs are numbered from 0, and each has a number of its own in place of `{run}`.
+///
+/// If a job has stages, as a subscription does, the steps are played for each of them, and a delivery stands for all triggers of the stage.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct History {
     pub(crate) steps: Vec<Step>,
@@ -16,6 +18,10 @@ pub(crate) struct History {
 pub(crate) enum Step {
     /// From now on, a fault waits for its request.
     Fault(Fault),
+    /// The triggers of the job arrive in this order, and not one after the other.
+    Arrange(Order),
+    /// The mocks send the webhooks of the run again.
+    ResendWebhooks,
     /// Delivers the event of a job, and goes on to the next step at once.
     Start { job: usize },
     /// Sets off a job, and waits until all work has ended.
@@ -36,6 +42,25 @@ pub(crate) enum Trigger {
     Event,
     /// A person presses Retry on the failed execution.
     ManualRetry,
+    /// The provider sends the same news in a second event, with a new id.
+    SecondEvent,
+}
+
+/// How the triggers of a job arrive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Order {
+    /// Those of each stage at the same moment.
+    Together,
+    /// Those of each stage from the last to the first.
+    Reversed,
+    /// After the last stage, the events of all earlier ones come again.
+    OldEventsAgain,
+    /// The events of the second stage come only after the last.
+    OldEventLate,
+    WithoutReturn,
+    WithoutWebhooks,
+    /// All but the trigger with this index. That shows whether the trigger adds to a number.
+    Without(usize),
 }
 
 /// When an event comes again.
@@ -93,8 +118,22 @@ impl Step {
         match self {
             Self::Fault(Fault { job, .. }) | Self::Start { job } => Some(job),
             Self::Deliver { job, .. } | Self::Redeliver { job, .. } => Some(job),
-            Self::Advance(_) | Self::Restart | Self::Sweep => None,
+            Self::Arrange(_) | Self::ResendWebhooks | Self::Advance(_) | Self::Restart | Self::Sweep => None,
         }
+    }
+
+    /// Returns whether it is played only in the first stage of a job.
+    pub(crate) fn is_played_once(self) -> bool {
+        matches!(
+            self,
+            Self::Fault(_)
+                | Self::Arrange(_)
+                | Self::Restart
+                | Self::Redeliver {
+                    when: When::WhileHeld,
+                    ..
+                }
+        )
     }
 }
 
@@ -135,7 +174,24 @@ impl History {
 
     /// Returns whether two deliveries begin at the same moment.
     pub(crate) fn is_concurrent(&self) -> bool {
+        self.starts_twice() || self.order() == Some(Order::Together)
+    }
+
+    /// Returns whether those are the deliveries of two events, or of one event twice.
+    pub(crate) fn starts_twice(&self) -> bool {
         self.steps.iter().any(|step| matches!(step, Step::Start { .. }))
+    }
+
+    pub(crate) fn order(&self) -> Option<Order> {
+        self.steps.iter().find_map(|step| match step {
+            Step::Arrange(order) => Some(*order),
+            _ => None,
+        })
+    }
+
+    /// Returns whether a trigger never arrives.
+    pub(crate) fn leaves_out_trigger(&self) -> bool {
+        matches!(self.order(), Some(Order::WithoutReturn | Order::WithoutWebhooks))
     }
 
     pub(crate) fn restarts(&self) -> bool {
@@ -182,6 +238,8 @@ impl fmt::Display for Step {
                 };
                 write!(f, "fault {:?} {:?} at {place} of job {job}", fault.kind, fault.point)
             }
+            Self::Arrange(order) => write!(f, "order {order:?}"),
+            Self::ResendWebhooks => f.write_str("resend webhooks"),
             Self::Start { .. } => write!(f, "start job {job}"),
             Self::Deliver { trigger, .. } => write!(f, "deliver job {job} by {trigger:?}"),
             Self::Redeliver { when, .. } => write!(f, "redeliver job {job} {when:?}"),

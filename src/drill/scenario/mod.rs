@@ -6,7 +6,7 @@ mod table;
 
 use std::time::Duration;
 
-pub(crate) use self::history::{Fault, History, Place, Point, Step, Trigger, When};
+pub(crate) use self::history::{Fault, History, Order, Place, Point, Step, Trigger, When};
 pub(crate) use self::name::ScenarioName;
 pub(crate) use self::table::{BASELINE, SCENARIOS};
 
@@ -24,6 +24,8 @@ pub(crate) struct Scenario {
     steps: &'static [Step],
     /// Whether it runs after the basic scenarios.
     pub(crate) is_extended: bool,
+    /// What a job must have for it.
+    pub(crate) needs: Option<Needs>,
     /// The basic scenario whose `--skip` leaves this one out too.
     variant_of: Option<&'static str>,
     /// The place of its fault, as its steps have it. The plan and the report read this, and the following fields.
@@ -48,6 +50,21 @@ pub(crate) enum Subject {
     Read,
     /// Each other scenario in which the workflow does something to recover. It adds a second fault to that scenario.
     Recovery,
+}
+
+/// What only some jobs have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Needs {
+    SeveralTriggers,
+    /// A later stage, in which an event of an earlier one is out of date.
+    Stages,
+    ReturnPage,
+    /// Events that a mock makes and the drill sends.
+    MockEvents,
+    /// Webhooks that a mock sends by itself.
+    MockWebhooks,
+    /// Either of these, beside another way in which the job is done.
+    AnyWebhooks,
 }
 
 /// What is done to the request.
@@ -140,6 +157,19 @@ impl Scenario {
         self.steps.contains(&Step::deliver(1))
     }
 
+    pub(crate) fn has_order(&self, order: Order) -> bool {
+        self.steps.contains(&Step::Arrange(order))
+    }
+
+    pub(crate) fn has_second_event(&self) -> bool {
+        self.needs == Some(Needs::MockEvents)
+    }
+
+    /// Returns whether it only repeats what a provider has sent already.
+    pub(crate) fn repeats_webhooks(&self) -> bool {
+        self.has_order(Order::OldEventsAgain) || self.steps.contains(&Step::ResendWebhooks)
+    }
+
     pub(crate) fn restarts(&self) -> bool {
         self.steps.contains(&Step::Restart)
     }
@@ -168,6 +198,7 @@ impl Scenario {
         use Injection::{CommitLate, DropAndLag, DropEveryTry};
         let is_simple = matches!(self.redelivery, Redelivery::AfterError | Redelivery::Always(_))
             && !matches!(self.fault, DropEveryTry | DropAndLag | CommitLate)
+            && self.needs.is_none()
             && !(self.subject == Subject::Recovery || self.has_other_job() || self.lets_days_pass());
         let fits = match second.fault {
             Injection::FailRead => self.commits() || self.fault == Injection::None,

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use super::{Applies, Fault, Injection, LATER_WORK, Place, Point, Redelivery, Scenario, Step, Subject, Trigger, When};
+use super::{
+    Applies, Fault, Injection, LATER_WORK, Needs, Order, Place, Point, Redelivery, Scenario, Step, Subject, Trigger,
+    When,
+};
 
 /// The run without a fault, with which all others are compared.
 pub(crate) static BASELINE: Scenario = row("baseline", "baseline", Subject::Event, "nothing fails", &[DELIVER]);
@@ -18,6 +21,7 @@ pub(crate) static SCENARIOS: &[Scenario] = {
     use Applies::{Email, Http, LaggingSearch, NoCallBefore, NotSql, Payment, Repeatable, SeveralRecipients, Sql};
     use Injection::{Align, CommitLate, Decline, Drop, DropAndLag, DropEveryTry, Error, FailRead, Hold, Kill, Refuse, RejectRecipient};
     use Point::{AfterCommit, BeforeCommit};
+    use Step::Arrange;
     use Subject::{Call, Event, Read, Recovery};
     const ANY_CALL: Subject = Call(Applies::Always);
     const AGAIN_AFTER_FAULT: Step = again(0, When::AfterFault { even_after_success: false });
@@ -54,6 +58,18 @@ pub(crate) static SCENARIOS: &[Scenario] = {
             &[align(0), Step::Start { job: 0 }, DELIVER, AGAIN_AFTER_ERROR]),
         row("redelivered-later", "event again", Event, "the {event} arrives again after a success",
             &[DELIVER, AGAIN_LATER]),
+        row("webhook-again", "event again", Event, "Stripe sends its webhooks again",
+            &[DELIVER, Step::ResendWebhooks]).needs(Needs::MockWebhooks),
+        row("reversed", "other order", Event, "the triggers arrive in reverse order",
+            &[Arrange(Order::Reversed), DELIVER]).needs(Needs::SeveralTriggers),
+        row("together", "other order", Event, "different triggers arrive at once",
+            &[align(0), Arrange(Order::Together), DELIVER]).needs(Needs::SeveralTriggers),
+        row("old-event-again", "other order", Event, "old events arrive again after the cancellation",
+            &[Arrange(Order::OldEventsAgain), DELIVER]).needs(Needs::Stages),
+        row("old-event-late", "other order", Event, "an old event first arrives after the cancellation",
+            &[Arrange(Order::OldEventLate), DELIVER]).needs(Needs::Stages),
+        row("second-event", "event again", Event, "Stripe sends a second Event for the same object",
+            &[DELIVER, Step::Deliver { job: 0, trigger: Trigger::SecondEvent }]).needs(Needs::MockEvents),
         row("hang", "timeout", ANY_CALL, "the response to {call} does not come",
             &[at_call(AfterCommit, Hold), DELIVER, AGAIN_AFTER_ERROR]),
         row("lease", "event again", ANY_CALL, "the {event} arrives again while {call} waits for its response",
@@ -69,6 +85,10 @@ pub(crate) static SCENARIOS: &[Scenario] = {
             &[DELIVER, Step::deliver(1), AGAIN_AT_ONCE]).variant_of("redelivered-later"),
         row("restarted", "event again", Event, "the {event} arrives again after a restart",
             &[DELIVER, Step::Restart, AGAIN_AT_ONCE]).variant_of("redelivered-later"),
+        row("no-return", "no return", Event, "the buyer never returns from Checkout",
+            &[Arrange(Order::WithoutReturn), DELIVER]).needs(Needs::ReturnPage).extended(),
+        row("no-webhook", "no webhook", Event, "no webhook ever arrives",
+            &[Arrange(Order::WithoutWebhooks), DELIVER]).needs(Needs::AnyWebhooks).extended(),
         row("read-fails", "read fails", Read, "{call} gets a 503 on every try",
             &[fault(0, Place::Read(0), BeforeCommit, FailRead), DELIVER, AGAIN_AT_ONCE]).extended(),
         row("declined", "refused", Call(Payment), "{call} is declined",
@@ -116,6 +136,7 @@ const fn row(
         subject,
         steps,
         is_extended: false,
+        needs: None,
         variant_of: None,
         place: None,
         point: Point::BeforeCommit,
@@ -129,7 +150,7 @@ const fn row(
             Step::Fault(one) => {
                 (scenario.place, scenario.point, scenario.fault) = (Some(one.place), one.point, one.kind)
             }
-            Step::Start { .. } => scenario.redelivery = Redelivery::Concurrent,
+            Step::Start { .. } | Step::Arrange(Order::Together) => scenario.redelivery = Redelivery::Concurrent,
             Step::Deliver {
                 trigger: Trigger::ManualRetry,
                 ..
@@ -139,7 +160,12 @@ const fn row(
                 When::WhileHeld => scenario.redelivery = Redelivery::WhileHeld,
                 When::AfterError | When::AfterFault { .. } => {}
             },
-            Step::Deliver { .. } | Step::Advance(_) | Step::Restart | Step::Sweep => {}
+            Step::Arrange(_)
+            | Step::ResendWebhooks
+            | Step::Deliver { .. }
+            | Step::Advance(_)
+            | Step::Restart
+            | Step::Sweep => {}
         }
         rest = earlier;
     }
@@ -149,6 +175,11 @@ const fn row(
 impl Scenario {
     const fn extended(mut self) -> Self {
         self.is_extended = true;
+        self
+    }
+
+    const fn needs(mut self, needs: Needs) -> Self {
+        self.needs = Some(needs);
         self
     }
 

@@ -9,7 +9,10 @@ use super::traits::{TargetKind, TargetTraits, has_live_key};
 use super::{Job, Started, Syntax, Target, process};
 use crate::drill::observed::{EndKind, TriggerEnd, TryReason};
 use crate::drill::shell::{SCRIPT_FLAGS, command_without_secrets};
+use crate::drill::wording::shortened;
 use crate::firewall::Firewall;
+use crate::ledger::secrets;
+use crate::terminal::printable;
 
 #[derive(Debug)]
 pub(crate) struct CommandTarget {
@@ -26,6 +29,10 @@ impl CommandTarget {
         let event: Vec<&str> = words.iter().map(String::as_str).collect();
         let arguments = format!("-- {}", command_without_secrets(&words));
         let mut traits = TargetTraits::new(TargetKind::Command, arguments, &event);
+        let script = words
+            .strip_prefix(&["sh".to_owned(), "-c".to_owned()])
+            .unwrap_or(&words);
+        traits.name = format!("`{}`", shortened(&printable(&secrets::clean(&script.join(" "))), 40));
         traits.live_key = inherited_live_key(&env).or(traits.live_key);
         traits.sweeper_flags = vec![("sweep", words.last().cloned().unwrap_or_default())];
         Self {

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
+use super::return_page::Cookies;
 use crate::drill::wording::and;
 
 const SETUP: &str = "{setup.";
+pub(super) const SESSION: &str = "{session}";
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Job {
@@ -15,6 +17,12 @@ pub(crate) struct Job {
     pub(crate) id: String,
     /// What its setup has printed, by dotted name. None if there is no setup.
     pub(crate) values: Option<BTreeMap<String, String>>,
+    /// The id of the Checkout Session that its setup has printed last.
+    pub(crate) session: Option<String>,
+    /// The buyer's cookies, as its setup has printed them.
+    pub(crate) cookies: Cookies,
+    /// The last other line that its setup has printed, for an error.
+    pub(crate) last_line: String,
 }
 
 /// The kind of text that a value is put into, so that it stays one value there.
@@ -30,7 +38,7 @@ impl Job {
     pub(crate) fn new(id: &str) -> Self {
         Self {
             id: id.to_owned(),
-            values: None,
+            ..Self::default()
         }
     }
 
@@ -39,16 +47,27 @@ impl Job {
         let mut objects = [output].into_iter().chain(output.lines().rev());
         let object = objects.find_map(|text| serde_json::from_str(text).ok().filter(Value::is_object));
         let mut values = BTreeMap::new();
+        let mut cookies = Cookies::default();
+        let last_line = output
+            .lines()
+            .filter(|line| !cookies.read_line(line) && !line.trim().is_empty())
+            .last();
         flatten("", &object.unwrap_or_default(), &mut values);
         Self {
             values: Some(values),
+            session: session_id(output),
+            cookies,
+            last_line: last_line.unwrap_or_default().to_owned(),
             ..self
         }
     }
 
-    /// Returns a text with the job's values in place of `{run}` and `{setup.NAME}`.
+    /// Returns a text with the job's values in place of `{run}`, `{session}` and `{setup.NAME}`.
     pub(crate) fn fill(&self, text: &str, syntax: Syntax) -> Result<String, String> {
-        let text = text.replace("{run}", &self.id);
+        let mut text = text.replace("{run}", &self.id);
+        if let Some(session) = &self.session {
+            text = text.replace(SESSION, session);
+        }
         let Some(values) = &self.values else { return Ok(text) };
         let mut parts = text.split(SETUP);
         let mut filled = parts.next().unwrap_or_default().to_owned();
@@ -64,6 +83,14 @@ impl Job {
         }
         Ok(filled)
     }
+}
+
+/// Finds the last id of a Checkout Session in a text, such as in its URL.
+fn session_id(text: &str) -> Option<String> {
+    let mut words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+    words
+        .rfind(|word| word.strip_prefix("cs_test_").is_some_and(|rest| !rest.is_empty()))
+        .map(str::to_owned)
 }
 
 /// Returns whether a text has something that is new for each job.
@@ -102,6 +129,21 @@ fn escaped(value: &str, syntax: Syntax) -> Result<String, &'static str> {
 #[cfg(test)]
 mod tests {
     use super::{Job, Syntax};
+
+    #[test]
+    fn a_setup_may_print_a_session_in_any_form_and_the_buyers_cookies() {
+        for printed in [
+            "cs_test_a1B2",
+            "{\"url\": \"http://localhost:8080/v1/test_helpers/checkout/sessions/cs_test_a1B2/complete\"}",
+            "HTTP/1.1 303\r\nLocation: http://localhost/c/cs_test_a1B2#pay\r\n",
+        ] {
+            let job = Job::new("7").with_setup(&format!("Cookie: a=1; b=2\n{printed}\nset-cookie: b=3; Path=/\r\n"));
+            assert_eq!(job.fill("{session}", Syntax::Url).unwrap(), "cs_test_a1B2");
+            assert_eq!(job.cookies.header().as_deref(), Some("a=1; b=3"));
+        }
+        let job = Job::new("7").with_setup("Unauthorized\nCookie: secret=1\n");
+        assert_eq!((job.session, &*job.last_line), (None, "Unauthorized"));
+    }
 
     #[test]
     fn a_value_of_the_setup_stays_one_value() {

@@ -1,9 +1,11 @@
-//! What is drilled. A URL and a command implement [`Target`] here, and a workflow file in `n8n::drill`.
+//! What is drilled. A URL, a checkout and a command implement [`Target`] here, and a workflow file in `n8n::drill`.
 
+mod checkout;
 mod command;
 mod job;
 mod job_command;
 pub(crate) mod process;
+mod return_page;
 mod traits;
 mod triggered;
 mod url;
@@ -11,10 +13,13 @@ pub(crate) mod worker;
 
 use std::fmt::Debug;
 use std::future::ready;
+use std::sync::Arc;
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
+use tokio::sync::Barrier;
 
+pub(crate) use self::checkout::CheckoutTarget;
 pub(crate) use self::command::CommandTarget;
 pub(crate) use self::job::{Job, Syntax};
 pub(crate) use self::job_command::JobCommand;
@@ -24,7 +29,9 @@ pub(crate) use self::triggered::TriggeredEvent;
 pub(crate) use self::url::{EventRequest, UrlTarget, without_placeholders};
 pub(crate) use self::worker::{StartedWorker, WorkerCommands};
 use super::error::DrillError;
-use super::observed::{CallOrigin, NodeAdvice, Note, Repeat, Request, TriggerEnd, TryReason};
+use super::observed::{
+    CallOrigin, JobTrigger, NodeAdvice, Note, Repeat, Request, Stage, TriggerEnd, TriggerKind, TryReason,
+};
 use super::verdict::Doubt;
 
 /// Something that handles an event. The methods with a default are for a target that the drill hosts.
@@ -34,6 +41,25 @@ pub(crate) trait Target: Debug + Send + Sync {
 
     /// Starts it once, with the values of a job in place of `{run}` and `{setup.NAME}`. One run may have several jobs.
     fn start(&self, job: &Job, reason: TryReason) -> Started<'_>;
+
+    /// Begins the stage of a job that has this index, and returns its triggers. It is called only for a job with several.
+    fn begin_stage<'t>(
+        &'t self,
+        _job: &'t Job,
+        index: usize,
+    ) -> BoxFuture<'t, Result<(Stage, Vec<JobTrigger>), DrillError>> {
+        let stage = Stage {
+            is_last: true,
+            ..Stage::default()
+        };
+        let trigger = JobTrigger::new(index, TriggerKind::Main, &self.traits().name, "");
+        ready(Ok((stage, vec![trigger]))).boxed()
+    }
+
+    /// Sends one of those triggers. The last byte of a request waits at the barrier.
+    fn send(&self, job: &Job, _trigger: &JobTrigger, reason: TryReason, _barrier: Option<Arc<Barrier>>) -> Started<'_> {
+        self.start(job, reason)
+    }
 
     /// Delivers an event that no job is about, if it can make one. Returns the event's id and its type.
     fn deliver_unrelated<'t>(&'t self, _job: &'t Job) -> BoxFuture<'t, Option<[String; 2]>> {
@@ -114,6 +140,8 @@ pub(crate) struct TargetSummary {
     pub(crate) doubt: Option<Doubt>,
     /// Further remarks, each with its label.
     pub(crate) remarks: Vec<(&'static str, String)>,
+    /// The triggers that it has left out, each with the reason.
+    pub(crate) omitted: Vec<(String, String)>,
     /// Whether a sweeper has had a job, even if it wrote nothing.
     pub(crate) has_sweeper_claimed: bool,
 }

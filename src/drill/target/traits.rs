@@ -36,6 +36,10 @@ pub(crate) enum TargetKind {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TargetTraits {
     pub(crate) kind: TargetKind,
+    /// What a report calls it among other triggers: `POST /orders`.
+    pub(crate) name: String,
+    /// Whether a mock makes its events.
+    pub(crate) has_mock_events: bool,
     /// The arguments of `ackdrop drill` that name it. A secret is a variable in them.
     pub(crate) arguments: String,
     /// The flags and values that name it as a sweeper.
@@ -116,6 +120,7 @@ impl TargetTraits {
         };
         Self {
             kind,
+            name: "of the workflow".to_owned(),
             arguments,
             names_run: event.iter().any(|text| super::job::names_job(text)),
             event_name: event_name(event),

@@ -4,19 +4,27 @@ use std::collections::HashMap;
 use std::future::ready;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use bytes::Bytes;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use http::Method;
 use http::header::CONTENT_TYPE;
+use http::{HeaderMap, Method, StatusCode};
 use serde_json::Value;
 use tokio::sync::Barrier;
 
+use super::job::SESSION;
 use super::traits::{TargetKind, TargetTraits};
-use super::{Job, RunSetup, Started, Syntax, Target, TriggeredEvent};
-use crate::deliver::{DeliveryTarget, HttpSender, OutgoingRequest, SendErrorKind, SignatureScheme, SigningSecret};
+use super::triggered::unrelated_event;
+use super::{Job, RunSetup, Started, Syntax, Target, TargetSummary, TriggeredEvent};
+use crate::deliver::{
+    DeliveryTarget, HttpSender, OutgoingRequest, SendError, SendErrorKind, SignatureScheme, SigningSecret,
+};
 use crate::drill::error::DrillError;
-use crate::drill::observed::{EndKind, TriggerEnd, TryReason};
+use crate::drill::observed::{EndKind, JobTrigger, TriggerEnd, TryReason};
 use crate::drill::shell::{header_argument, quoted_without_secrets};
+use crate::drill::wording::shortened;
+use crate::ledger::secrets;
+use crate::terminal::printable;
 
 /// The request that delivers an event. Each `{run}` in it becomes the number of the run.
 #[derive(Debug)]
@@ -34,7 +42,9 @@ pub(crate) struct UrlTarget {
     sender: HttpSender,
     traits: TargetTraits,
     /// What makes the body, if the request's own only has the fields for that.
-    triggered: Option<TriggeredEvent>,
+    triggered: Option<Arc<TriggeredEvent>>,
+    /// Whether its requests have the cookies that the setup has printed.
+    sends_cookies: bool,
     /// For each job whose event is to arrive twice at once, the barrier for the last bytes of both.
     barriers: Mutex<HashMap<String, Arc<Barrier>>>,
 }
@@ -46,6 +56,13 @@ impl UrlTarget {
         event.push(&request.url);
         let mut traits = TargetTraits::new(TargetKind::Url, request.arguments(), &event);
         let target = DeliveryTarget::parse(&without_placeholders(&request.url));
+        let path = request
+            .url
+            .splitn(4, '/')
+            .nth(3)
+            .and_then(|rest| rest.split('?').next());
+        let path = shortened(&printable(&secrets::clean(path.unwrap_or_default())), 40);
+        traits.name = format!("{} /{path}", request.method);
         traits.address = target.ok().map(|target| (target.host().to_owned(), target.port()));
         traits.likely_field = request.likely_field();
         traits.hint_if_rejected = Some(match request.sign {
@@ -65,14 +82,15 @@ impl UrlTarget {
             sender,
             traits,
             triggered: None,
+            sends_cookies: false,
             barriers: Mutex::default(),
         }
     }
 
     /// Lets a mock make the body for each run.
-    pub(crate) fn with_triggered_event(mut self, event: TriggeredEvent) -> Self {
+    pub(crate) fn with_triggered_event(mut self, event: Arc<TriggeredEvent>) -> Self {
         self.traits.arguments = format!("{} {}", self.traits.arguments, event.flag);
-        self.traits.names_run = true;
+        (self.traits.names_run, self.traits.has_mock_events) = (true, true);
         // A field of its metadata says whom it is about, and not what arrives.
         "event".clone_into(&mut self.traits.event_name);
         let fields: Value = serde_json::from_str(&self.request.body.replace("{run}", "0")).unwrap_or_default();
@@ -80,6 +98,58 @@ impl UrlTarget {
         self.traits.shares_customer = customer.is_some_and(|id| self.request.body.contains(&format!("\"{id}\"")));
         self.triggered = Some(event);
         self
+    }
+
+    /// Lets it make its requests as the buyer.
+    pub(crate) fn with_cookies(self) -> Self {
+        Self {
+            sends_cookies: true,
+            ..self
+        }
+    }
+
+    pub(super) fn sender(&self) -> &HttpSender {
+        &self.sender
+    }
+
+    async fn deliver_event(&self, job: Job, reason: TryReason, barrier: Option<Arc<Barrier>>) -> TriggerEnd {
+        let is_json = self.request.body.trim_start().starts_with(['{', '[']);
+        let body = match &self.triggered {
+            Some(event) if reason == TryReason::SecondEvent => event.second(&job).await,
+            Some(event) => event.body(&job).await,
+            None => job.fill(&self.request.body, if is_json { Syntax::Json } else { Syntax::Url }),
+        };
+        self.deliver(&job, body, barrier).await
+    }
+
+    /// Sends its request with a body, if that could be made.
+    pub(super) async fn deliver(
+        &self,
+        job: &Job,
+        body: Result<String, String>,
+        barrier: Option<Arc<Barrier>>,
+    ) -> TriggerEnd {
+        let prepared = body.and_then(|body| {
+            let (target, mut request) = self.request.for_job(job, &body)?;
+            if let Some(cookies) = job
+                .cookies
+                .header()
+                .filter(|_| self.sends_cookies && request.header_str("cookie").is_none())
+            {
+                request.header("cookie", &cookies).map_err(|error| error.to_string())?;
+            }
+            Ok((target, request))
+        });
+        match prepared {
+            Ok((target, request)) => end_of(self.sender.request_with(&target, &request, barrier).await),
+            Err(why) => TriggerEnd::new(EndKind::NotStarted, why),
+        }
+    }
+
+    /// Sends an event that no job is about, and returns its id and its type. The handler may reject it; what counts is whether it records it.
+    pub(super) async fn deliver_as_unrelated(&self, job: &Job, event: Value) -> Option<[String; 2]> {
+        self.deliver(job, Ok(format!("{event:#}")), None).await;
+        Some([event["id"].as_str()?.to_owned(), event["type"].as_str()?.to_owned()])
     }
 }
 
@@ -91,22 +161,11 @@ impl Target for UrlTarget {
     fn start(&self, job: &Job, reason: TryReason) -> Started<'_> {
         let barriers = self.barriers.lock().unwrap_or_else(PoisonError::into_inner);
         let barrier = barriers.get(&job.id).filter(|_| reason == TryReason::First).cloned();
-        let job = job.clone();
-        Started::without_processes(async move {
-            let syntax = if self.request.body.trim_start().starts_with(['{', '[']) {
-                Syntax::Json
-            } else {
-                Syntax::Url
-            };
-            let body = match &self.triggered {
-                Some(event) => event.body(&job).await,
-                None => job.fill(&self.request.body, syntax),
-            };
-            match body.and_then(|body| self.request.for_job(&job, &body)) {
-                Ok((target, request)) => send(&self.sender, &target, &request, barrier).await,
-                Err(why) => TriggerEnd::new(EndKind::NotStarted, why),
-            }
-        })
+        Started::without_processes(self.deliver_event(job.clone(), reason, barrier))
+    }
+
+    fn send(&self, job: &Job, _: &JobTrigger, reason: TryReason, barrier: Option<Arc<Barrier>>) -> Started<'_> {
+        Started::without_processes(self.deliver_event(job.clone(), reason, barrier))
     }
 
     fn begin<'t>(&'t self, run_id: &'t str, setup: RunSetup) -> BoxFuture<'t, Result<(), DrillError>> {
@@ -119,13 +178,19 @@ impl Target for UrlTarget {
 
     fn deliver_unrelated<'t>(&'t self, job: &'t Job) -> BoxFuture<'t, Option<[String; 2]>> {
         let delivery = async move {
-            let event = self.triggered.as_ref()?.unrelated(job).await?;
-            let (target, request) = self.request.for_job(job, &format!("{event:#}")).ok()?;
-            // The handler may reject it. What counts is whether it records it.
-            send(&self.sender, &target, &request, None).await;
-            Some([event["id"].as_str()?.to_owned(), event["type"].as_str()?.to_owned()])
+            let event = serde_json::from_str(&self.triggered.as_ref()?.body(job).await.ok()?).ok()?;
+            self.deliver_as_unrelated(job, unrelated_event(event, job)).await
         };
         delivery.boxed()
+    }
+
+    fn summary(&self) -> TargetSummary {
+        let others = self.triggered.iter().flat_map(|event| event.other_types());
+        let why = "Stripe sends these events too; --stripe-checkout drills all events of a payment";
+        TargetSummary {
+            omitted: others.map(|kind| (kind.clone(), why.to_owned())).collect(),
+            ..TargetSummary::default()
+        }
     }
 }
 
@@ -136,7 +201,7 @@ pub(crate) fn without_placeholders(url: &str) -> String {
     let url = parts.fold(start, |url, part| {
         url + "1" + part.split_once('}').map_or(part, |(_, rest)| rest)
     });
-    url.replace("{run}", "1")
+    url.replace("{run}", "1").replace(SESSION, "1")
 }
 
 impl EventRequest {
@@ -193,14 +258,10 @@ impl EventRequest {
     }
 }
 
-async fn send(
-    sender: &HttpSender,
-    target: &DeliveryTarget,
-    request: &OutgoingRequest,
-    barrier: Option<Arc<Barrier>>,
-) -> TriggerEnd {
-    match sender.request_with(target, request, barrier).await {
-        Ok((status, body)) => {
+/// Describes how a request has ended.
+pub(super) fn end_of(response: Result<(StatusCode, HeaderMap, Bytes), SendError>) -> TriggerEnd {
+    match response {
+        Ok((status, _, body)) => {
             let text = String::from_utf8_lossy(&body);
             let text = format!(
                 "{} {}",

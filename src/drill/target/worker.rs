@@ -81,6 +81,14 @@ impl StartedWorker {
         Ok(())
     }
 
+    /// Returns the last lines of its output, each list behind a line break.
+    pub(crate) fn last_output(&self) -> String {
+        self.lock()
+            .as_ref()
+            .map(|process| process.output.shown())
+            .unwrap_or_default()
+    }
+
     /// Kills all that the command has started, and waits until that is gone.
     pub(crate) async fn kill(&self) {
         let (started, begun) = (self.lock().take(), Instant::now());
@@ -119,7 +127,6 @@ impl StartedWorker {
                 .is_some_and(|one| one.flag == "--app" && one.end.is_finished() && !one.tree.is_running());
             self.check()?;
             if has_ended || begun.elapsed() >= limit {
-                let output = self.lock().as_ref().map(|process| process.output.shown());
                 let when = if has_ended {
                     "after the command has ended".to_owned()
                 } else {
@@ -127,7 +134,7 @@ impl StartedWorker {
                 };
                 return Err(format!(
                     "Nothing listens at {host}:{port} {when}.{}",
-                    output.unwrap_or_default()
+                    self.last_output()
                 ));
             }
             sleep(POLL).await;

@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::baseline::Baseline;
+use super::baseline::{Baseline, Expected};
+use super::data::DataBaseline;
 use super::doubt::Doubt;
-use super::state::Effect;
+use super::state::{Effect, KEY_FIELD};
 use super::unmodelled::update_without_match;
 use super::{Judgement, Loss};
 use crate::drill::assumption::is_excused;
 use crate::drill::observed::{Request, Run, TryReason};
 use crate::ledger::Outcome;
+use crate::ledger::summary::Category;
 use crate::text::is_uuid;
 
 /// The parts of the names of fields that say who pays, and for what.
@@ -30,6 +32,12 @@ pub(crate) fn judge_baseline(baseline: &Baseline, others: &[&Run]) -> Judgement 
         counts: vec![1; baseline.calls.len()],
         ..Judgement::default()
     };
+    judgement.data.differences = baseline
+        .data
+        .iter()
+        .flat_map(DataBaseline::changed_by_two_triggers)
+        .collect();
+    let run = &baseline.run;
     let counted = |effect: &Effect| effect.adds_up() && effect.matters() && !effect.is_removed && !baseline.has_samples;
     let counted: Vec<_> = baseline
         .expected
@@ -43,15 +51,25 @@ pub(crate) fn judge_baseline(baseline: &Baseline, others: &[&Run]) -> Judgement 
         };
         // Equal rows of one request are items of a list. Equal emails reach a person twice.
         let is_separate = |other: &Effect| other.request.id != effect.request.id || effect.class == "email";
-        let equal = counted[..at]
+        let is_of_other_trigger = |other: &Effect| run.are_from_two_triggers([other.request.id, effect.request.id]);
+        // A renewal is another payment, with a receipt of its own.
+        let of_stage = counted[..at]
             .iter()
-            .filter(|other| other.effect.equals(effect) && is_separate(&other.effect));
-        let is_meant =
-            |other: &Effect, other_call| other.key() != effect.key() && is_stable(call) && is_stable(other_call);
-        let equal: Vec<_> = equal.filter(|other| !is_meant(&other.effect, other.call)).collect();
+            .filter(|other| run.stage_of(other.effect.request.id) == run.stage_of(effect.request.id));
+        let equal = of_stage.filter(|other| match is_of_other_trigger(&other.effect) {
+            true => other.effect.equals(effect) || differ_only_in_ids(other, expected),
+            false => {
+                let is_meant = other.effect.key() != effect.key() && is_stable(call) && is_stable(other.call);
+                other.effect.equals(effect) && is_separate(&other.effect) && !is_meant
+            }
+        });
+        let equal: Vec<_> = equal.collect();
         let Some(first) = equal.first() else { continue };
         let keys = [first.effect.key(), effect.key()];
-        if keys[0] != keys[1] && keys.iter().all(|key| key.is_some_and(is_digest)) {
+        if keys[0] != keys[1]
+            && !is_of_other_trigger(&first.effect)
+            && keys.iter().all(|key| key.is_some_and(is_digest))
+        {
             judgement.doubt = Some(Doubt::UnprovenKeys(call));
         } else {
             let count = equal.len() + 1;
@@ -91,6 +109,38 @@ pub(crate) fn judge_baseline(baseline: &Baseline, others: &[&Run]) -> Judgement 
         .and_then(|data| data.doubt(!baseline.calls.is_empty()));
     judgement.doubt = judgement.doubt.take().or(data.map(Doubt::Data));
     judgement
+}
+
+/// Returns whether two messages or payments say the same, apart from their keys, ids and numbers. Each trigger has ids of its own.
+fn differ_only_in_ids(one: &Expected, other: &Expected) -> bool {
+    let [own, theirs] = [&one.effect, &other.effect];
+    let [own_title, their_title] = [own, theirs].map(|effect| effect.change.title.as_deref().unwrap_or_default());
+    let has_same_title = match own.change.category {
+        // The title of a payment is its amount.
+        Category::Money => own_title == their_title,
+        Category::Message => words_without_ids(own_title) == words_without_ids(their_title),
+        _ => false,
+    };
+    let fits = |pattern: &Expected, effect: &Effect| {
+        pattern
+            .pattern
+            .without(KEY_FIELD)
+            .without_numbers()
+            .score(&effect.signature)
+            .fits()
+    };
+    has_same_title
+        && (&own.class, &own.target) == (&theirs.class, &theirs.target)
+        && fits(one, theirs)
+        && fits(other, own)
+}
+
+/// Returns the words of a text that have no digit. An id's prefix is a part of the id.
+fn words_without_ids(text: &str) -> Vec<&str> {
+    let words = text.split(|c: char| !c.is_alphanumeric() && c != '_');
+    words
+        .filter(|word| !word.contains(|c: char| c.is_ascii_digit()))
+        .collect()
 }
 
 /// Returns a write whose key came again with another request, which was then replayed or rejected and never made.

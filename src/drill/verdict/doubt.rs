@@ -89,7 +89,8 @@ pub(super) fn of_faults(run: &Run) -> Option<Doubt> {
 pub(super) fn of_redelivery(baseline: &Baseline, run: &Run) -> Option<Doubt> {
     let again = run.tries.iter().find(|one| one.reason == TryReason::AfterSuccess)?;
     let first_work = run.requests.iter().find(|request| request.is_work())?;
-    let works_at_once = !baseline.is_async && !baseline.calls.is_empty() && !baseline.is_swept(0);
+    let works_at_once =
+        !baseline.is_async && !run.has_several_triggers() && !baseline.calls.is_empty() && !baseline.is_swept(0);
     let has_call_fault = run.faults.iter().any(|log| matches!(log.fault.place, Place::Call(_)));
     (!has_call_fault && works_at_once && first_work.id > again.after).then_some(Doubt::NotFired)
 }
@@ -107,7 +108,8 @@ pub(crate) fn disturbance(run: &Run) -> Option<String> {
     }
     // A workflow may turn away a concurrent delivery, and may time out on a held call.
     let has_fired = (run.faults.iter()).any(|log| log.state != FaultState::NotFired || !log.failed.is_empty());
-    let has_cause = has_fired || run.history.is_concurrent() || run.history.waits();
+    // One of several triggers may rightly fail until another has come.
+    let has_cause = has_fired || run.has_several_triggers() || run.history.is_concurrent() || run.history.waits();
     let error = run.first_end().filter(|end| end.kind != EndKind::Success && !has_cause);
     error.map(|end| format!("The workflow failed before any fault: {}.", end.summary()))
 }

@@ -118,6 +118,20 @@ impl Signature {
         Self(self.0.iter().filter(|(name, _)| name != field).cloned().collect())
     }
 
+    /// Returns it as a pattern in which any id or number may vary.
+    pub(crate) fn without_numbers(&self) -> Self {
+        let loose = |(name, value): &(String, FieldValue)| {
+            (
+                name.clone(),
+                FieldValue {
+                    exact: None,
+                    ..value.clone()
+                },
+            )
+        };
+        Self(self.0.iter().map(loose).collect())
+    }
+
     /// Returns how well something fits this pattern.
     pub(crate) fn score(&self, other: &Self) -> Score {
         let mut score = Score::default();

@@ -200,6 +200,7 @@ impl WorkflowAnalysis {
         let mut remarks: Vec<_> = substitutions.map(|text| (CREDENTIAL_REMARK, text.clone())).collect();
         remarks.extend([("Copy", self.copy_remark()), ("Seeded", self.seed_remark())]);
         TargetSummary {
+            omitted: Vec::new(),
             defect: self.defect(),
             doubt: self.doubt(),
             remarks,

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 use super::{CAREFUL_QUIET, Execution, Interruption, POLL, SHORT_QUIET};
 use crate::client::ClientError;
 use crate::drill::error::DrillError;
-use crate::drill::observed::{Note, RunFailure, TriggerEnd, TryReason};
+use crate::drill::observed::{Note, RunFailure, TriggerEnd};
 use crate::drill::runner::faulting::Demand;
 use crate::drill::runner::session::{Pace, Session};
 use crate::drill::target::ProcessTree;
@@ -23,7 +23,7 @@ impl Execution<'_> {
         loop {
             match self.faults.step(&mut self.run, self.running.len()).await? {
                 Some(Demand::Kill { fault, held }) => self.kill(fault, held).await?,
-                Some(Demand::Redeliver { job }) => self.start(TryReason::WhileHeld, job),
+                Some(Demand::Redeliver { job }) => self.start_while_held(job),
                 None => {}
             }
             self.check_worker().await?;
@@ -55,6 +55,9 @@ impl Execution<'_> {
         if index == 0 {
             (self.run.ended_after, self.run.took) = (record.last_id(), took);
         }
+        if self.run.has_several_triggers() && self.run.tries[index].trigger.is_some() {
+            self.run.ended_after = record.last_id();
+        }
         record.touch(self.index);
         let text = self.session.options.spec.without_password(&end.text);
         self.run.tries[index].end = Some(TriggerEnd { text, ..end });
@@ -78,6 +81,7 @@ impl Execution<'_> {
         if had_processes && !has_processes {
             self.session.recorder.catch_up().await?;
         }
+        let is_delivering = self.follow_webhooks().await?;
         let record = self.session.recorder.lock();
         // A transaction may stay open as long as its connection.
         let is_open = record.requests(self.index).any(|request| {
@@ -95,14 +99,16 @@ impl Execution<'_> {
         drop(record);
         // Processes that ended in the baseline may sleep before a retry here.
         let is_known = self.baseline.is_known();
-        if is_open || (has_processes && is_known && !self.baseline.run.has(Note::LeftProcesses)) {
+        if is_open || is_delivering || (has_processes && is_known && !self.baseline.run.has(Note::LeftProcesses)) {
             return Ok(false);
         }
         let wait = match self.known_wait {
             _ if self.session.options.is_self_contained() && !has_processes => Duration::ZERO,
             _ if is_hosted && !self.session.may_call_late() && !has_processes => Duration::ZERO,
             Some((at, was_last, wait)) if (at, was_last) == (own_event, is_last) => wait,
-            _ => self.quiet_time(is_last, has_processes),
+            _ => self
+                .fixed_pause
+                .unwrap_or_else(|| self.quiet_time(is_last, has_processes)),
         };
         self.known_wait = Some((own_event, is_last, wait));
         // Behind a queue, a job may wait for a worker that another run keeps busy.

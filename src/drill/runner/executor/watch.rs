@@ -46,8 +46,16 @@ impl Execution<'_> {
         {
             session.set_up(&id).await?;
         }
-        let values = session.job(&self.run.id).values.unwrap_or_default();
-        self.run.data.setup_values = values.into_values().filter(|value| !value.is_empty()).collect();
+        let Job {
+            values,
+            session: checkout,
+            ..
+        } = session.job(&self.run.id);
+        // The session's id must stay an id, like those of the payment's other objects.
+        let is_plain = |value: &String| {
+            !value.is_empty() && (checkout.as_ref() != Some(value) || !session.options.spec.stripe_checkout)
+        };
+        self.run.data.setup_values = values.unwrap_or_default().into_values().filter(is_plain).collect();
         if is_first {
             self.watch_idle().await?;
         } else if has_setup {
@@ -145,7 +153,8 @@ impl Execution<'_> {
 
     /// Returns whether the data has stopped changing, now that the tries have ended. It takes a snapshot when one is due.
     pub(super) async fn is_data_quiet(&mut self, is_last: bool) -> Result<bool, Interruption> {
-        let Some(watch) = self.watch.as_ref().filter(|_| self.may_write_late()) else {
+        let has_time = self.fixed_pause != Some(Duration::ZERO);
+        let Some(watch) = self.watch.as_ref().filter(|_| has_time && self.may_write_late()) else {
             return Ok(true);
         };
         if watch.tries.0 == self.run.tries.len() && Instant::now() < watch.next {
@@ -161,6 +170,7 @@ impl Execution<'_> {
         } else {
             quiet
         };
+        let wait = self.fixed_pause.unwrap_or(wait);
         let last_work = data.last_work(&self.run, quiet).unwrap_or_default();
         let Some(watch) = &mut self.watch else { return Ok(true) };
         watch.is_quiet = watch.first.elapsed() >= last_work.max(watch.tries.1) + wait;
@@ -173,7 +183,8 @@ impl Execution<'_> {
         let Some(watch) = &mut self.watch else { return Ok(()) };
         watch.is_quiet = false;
         let last = self.run.data.changes.last().map(|last| watch.first + last.at);
-        if watch.tries.0 != self.run.tries.len() || last < Some(last_event) || self.pace.is_patient {
+        let has_waited = self.pace.is_patient || self.fixed_pause.is_some();
+        if watch.tries.0 != self.run.tries.len() || last < Some(last_event) || has_waited {
             self.take_snapshot().await?;
         }
         Ok(())

@@ -6,8 +6,9 @@ use std::time::Duration;
 use super::change::{Edit, Field, Measure, edits};
 use super::idle::Idle;
 use super::totals::{Total, Totals, totals};
+use super::two_triggers::TriggerRuns;
 use super::value::{EVENT, ID};
-use super::{context, job_edits};
+use super::{context, edits_by_stage, job_edits};
 use crate::database::{Row, TableChange};
 use crate::drill::assumption::{Assumed, Assumption};
 use crate::drill::observed::{DataChange, Run, STATE_TABLE};
@@ -54,6 +55,9 @@ pub(crate) struct DataBaseline {
     /// How a node was replaced that may keep the job from running twice.
     pub(crate) replaced_guard: Option<String>,
     pub(super) plain: Vec<PlainRun>,
+    /// The same for the end of each stage but the last, if the job has several. A cancellation wipes what came before.
+    earlier: Vec<Self>,
+    pub(super) triggers: TriggerRuns,
 }
 
 #[derive(Clone, Debug)]
@@ -74,10 +78,11 @@ impl DataBaseline {
     ) -> Self {
         let repeatable = assumptions.iter().filter(|one| one.kind == Assumed::Repeatable);
         let idle = Idle::of(first, quiet);
-        let (last, changes) = (idle.last_work(first, quiet), &first.data.changes);
-        let is_late = changes
-            .windows(2)
-            .any(|pair| Some(pair[1].at) == last && pair[0].try_index == pair[1].try_index);
+        let changes = &first.data.changes;
+        // One of several triggers may leave work behind, and a later one do its own at once.
+        let considered = if first.has_several_triggers() { usize::MAX } else { 1 };
+        let is_late = (idle.work(first, quiet).take(considered))
+            .any(|at| at > 0 && changes[at - 1].try_index == changes[at].try_index);
         let repeatable = repeatable.map(|one| one.pattern.clone()).collect();
         Self {
             tables,
@@ -98,7 +103,7 @@ impl DataBaseline {
         let is_marked = |row: &Row| row.values().any(|value| marks.iter().any(|mark| value.contains(mark)));
         self.unrelated = totals(&edits([change], context(run)));
         // A log of requests may name no event. Then the job's rows do not say either whom or what they are about.
-        let of_job = job_edits(run);
+        let of_job: Vec<_> = edits_by_stage(run).collect();
         let is_anonymous = |table: &TableChange| {
             let mut own = of_job.iter().filter(|edit| edit.field.table == table.table);
             table.added.len() > table.removed.len()
@@ -118,6 +123,26 @@ impl DataBaseline {
     }
 
     pub(crate) fn add_plain_run(&mut self, run: &Run) {
+        if self.plain.is_empty() {
+            self.earlier = vec![self.clone(); run.last_stage()];
+            self.triggers = TriggerRuns::of(run);
+        }
+        for (stage, baseline) in self.earlier.iter_mut().enumerate() {
+            baseline.add_end_of(&run.until_stage(stage));
+        }
+        self.add_end_of(run);
+    }
+
+    /// Iterates over the baselines for the end of each stage. The last one is this one.
+    pub(super) fn stages(&self) -> impl Iterator<Item = &Self> {
+        self.earlier.iter().chain([self])
+    }
+
+    pub(super) fn stage(&self, stage: usize) -> &Self {
+        self.earlier.get(stage).unwrap_or(self)
+    }
+
+    fn add_end_of(&mut self, run: &Run) {
         let (edits, end) = (job_edits(run), run.data.changes.last());
         let seconds = end.map_or(0.0, |end| end.at.as_secs_f64());
         self.plain.push(PlainRun {
@@ -133,22 +158,22 @@ impl DataBaseline {
 
     /// Returns when the data last changed in a run, other than by itself.
     pub(crate) fn last_work(&self, run: &Run, quiet: Duration) -> Option<Duration> {
-        self.idle.last_work(run, quiet)
+        self.idle.work(run, quiet).next().map(|at| run.data.changes[at].at)
     }
 
-    /// Returns whether a run has made all changes of the baseline.
+    /// Returns whether a run has made all changes of the baseline, up to its latest stage.
     pub(crate) fn is_complete(&self, run: &Run) -> bool {
-        let (found, none) = (totals(&job_edits(run)), Total::default());
-        let mut expected = self.plain.first().into_iter().flat_map(|plain| &plain.totals);
+        let (found, none, stage) = (totals(&job_edits(run)), Total::default(), self.stage(run.last_stage()));
+        let mut expected = stage.plain.first().into_iter().flat_map(|plain| &plain.totals);
         expected.all(|(key @ (field, measure), usual)| {
-            self.ignores(field, *measure).is_some() || !found.get(key).unwrap_or(&none).lacks_part_of(usual, *measure)
+            stage.ignores(field, *measure).is_some() || !found.get(key).unwrap_or(&none).lacks_part_of(usual, *measure)
         })
     }
 
     /// Returns whether a run has made none of the changes that are compared.
     pub(crate) fn is_missed_by(&self, run: &Run) -> bool {
         let compared = self.compared();
-        !compared.is_empty() && job_edits(run).iter().all(|edit| !compared.contains(&edit.field))
+        !compared.is_empty() && edits_by_stage(run).all(|edit| !compared.contains(&edit.field))
     }
 
     /// Returns whether the user has named a field's column, and not only its table.
@@ -212,30 +237,34 @@ impl DataBaseline {
         all.iter().any(|total| !total.equals(&all[0], measure))
     }
 
-    /// Iterates over what any run without a fault has changed.
-    fn changed(&self) -> impl Iterator<Item = &(Field, Measure)> {
-        let all: BTreeSet<_> = self.plain.iter().flat_map(|run| run.totals.keys()).collect();
-        all.into_iter().filter(|(field, _)| self.is_watched(field))
+    /// Iterates over what any run without a fault has changed by the end of a stage, each with the baseline of that stage.
+    fn changed(&self) -> impl Iterator<Item = (&Self, &Field, Measure)> {
+        self.stages().flat_map(|stage| {
+            let all: BTreeSet<_> = stage.plain.iter().flat_map(|run| run.totals.keys()).collect();
+            let watched = all.into_iter().filter(|(field, _)| stage.is_watched(field));
+            watched.map(move |(field, measure)| (stage, field, *measure))
+        })
     }
 
     /// Returns whether the runs without a fault change a table.
     pub(super) fn touches(&self, table: &str) -> bool {
-        (self.plain.iter()).any(|run| run.totals.keys().any(|(field, _)| field.table == table))
+        let mut runs = self.stages().flat_map(|stage| &stage.plain);
+        runs.any(|run| run.totals.keys().any(|(field, _)| field.table == table))
     }
 
     /// Returns the fields that the job changes and that are compared.
     pub(crate) fn compared(&self) -> BTreeSet<&Field> {
         let compared = self
             .changed()
-            .filter(|(field, measure)| self.ignores(field, *measure).is_none());
-        compared.map(|(field, _)| field).collect()
+            .filter(|(stage, field, measure)| stage.ignores(field, *measure).is_none());
+        compared.map(|(_, field, _)| field).collect()
     }
 
     /// Returns the fields that change in runs without a fault and are not compared.
     pub(crate) fn ignored(&self) -> BTreeMap<Field, Ignored> {
         let ignored = self
             .changed()
-            .filter_map(|(field, measure)| self.ignores(field, *measure));
+            .filter_map(|(stage, field, measure)| stage.ignores(field, measure));
         ignored.collect()
     }
 
@@ -244,10 +273,10 @@ impl DataBaseline {
     pub(crate) fn blind_spots(&self) -> BTreeSet<Field> {
         let spots = self
             .changed()
-            .filter_map(|(field, measure)| match self.ignores(field, *measure)? {
+            .filter_map(|(stage, field, measure)| match stage.ignores(field, measure)? {
                 (field, Ignored::Idle) => Some(field),
-                (field, Ignored::Varies) => self.is_moved_in_place(&field, *measure).then_some(field),
-                (_, Ignored::Log) => self.is_amount_of_job(field, *measure).then(|| field.clone()),
+                (field, Ignored::Varies) => stage.is_moved_in_place(&field, measure).then_some(field),
+                (_, Ignored::Log) => stage.is_amount_of_job(field, measure).then(|| field.clone()),
                 (_, Ignored::Assumed) => None,
             });
         spots.collect()
@@ -278,14 +307,14 @@ impl DataBaseline {
     pub(crate) fn doubt(&self, has_calls: bool) -> Option<DataDoubt> {
         let unclear = self
             .changed()
-            .find_map(|(field, measure)| match self.ignores(field, *measure)? {
-                (whole, Ignored::Idle) if self.is_named(field) || self.is_also_changed_by_job(field, *measure) => {
+            .find_map(|(stage, field, measure)| match stage.ignores(field, measure)? {
+                (whole, Ignored::Idle) if self.is_named(field) || stage.is_also_changed_by_job(field, measure) => {
                     Some(DataDoubt::AlsoIdle(whole))
                 }
                 (_, Ignored::Varies)
                     if self.is_named_column(field)
-                        || *measure == Measure::Count
-                        || self.has_outlier(field, *measure) =>
+                        || measure == Measure::Count
+                        || stage.has_outlier(field, measure) =>
                 {
                     Some(DataDoubt::Varies(field.clone()))
                 }

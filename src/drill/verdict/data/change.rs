@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
+use time::OffsetDateTime;
 
 use super::value::{Context, HOUR, RUN, SETUP, Value, distance, number};
 use crate::database::{TableChange, without_common};
@@ -41,15 +42,19 @@ pub(crate) enum Measure {
 
 /// One step of a change.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Edit {
-    pub(super) field: Field,
-    pub(super) measure: Measure,
+pub(crate) struct Edit {
+    pub(crate) field: Field,
+    pub(crate) measure: Measure,
     /// How far it has moved. A value that was set has 1.
-    pub(super) amount: f64,
+    pub(crate) amount: f64,
     /// The value that was set.
     pub(super) value: String,
+    /// What the field then holds, as a report shows it.
+    pub(crate) result: String,
     /// Whether its row or item is new.
-    pub(super) is_new: bool,
+    pub(crate) is_new: bool,
+    /// The number of that new row or item among those of its table.
+    pub(super) item: usize,
     /// Whether its row has the job's number or a value of its setup.
     pub(super) is_in_own_row: bool,
 }
@@ -79,9 +84,11 @@ pub(super) fn edits<'c>(changes: impl IntoIterator<Item = &'c DataChange>, conte
             table,
             keys: &change.keys,
             is_in_own_row: false,
+            result: String::new(),
+            item: 0,
             edits: &mut edits,
         };
-        reader.lists("", &removed, &added, &change.primary_key);
+        reader.lists("", &removed, &added, &change.primary_key, false);
     }
     edits
 }
@@ -92,12 +99,16 @@ struct Reader<'r> {
     table: &'r str,
     keys: &'r [String],
     is_in_own_row: bool,
+    /// The value that is being read, and the number of the latest new row or item.
+    result: String,
+    item: usize,
     edits: &'r mut Vec<Edit>,
 }
 
 impl Reader<'_> {
     /// Compares the rows of the table, or the items of a list at a path. Those that both sides have are gone already.
-    fn lists(&mut self, path: &str, old: &[Json], new: &[Json], primary_key: &[String]) {
+    fn lists(&mut self, path: &str, old: &[Json], new: &[Json], primary_key: &[String], is_in_new_item: bool) {
+        self.result.clear();
         self.push(path, Measure::Count, new.len() as f64 - old.len() as f64, "", false);
         let items = if path.is_empty() {
             String::new()
@@ -109,6 +120,7 @@ impl Reader<'_> {
                 let text = self.context.normalised(&item.to_string());
                 self.is_in_own_row = text.contains(RUN) || text.contains(SETUP);
             }
+            self.item += usize::from(partner.is_none() && !is_in_new_item);
             self.values(&items, partner.map(|at| &old[at]), Some(item), partner.is_none());
         }
     }
@@ -133,7 +145,7 @@ impl Reader<'_> {
             (_, Json::Array(_)) | (Json::Array(_), Json::Null) => {
                 let [old, new] = [&old, &new].map(|list| list.as_array().cloned().unwrap_or_default());
                 let (old, new) = without_common(old, new);
-                self.lists(if path.is_empty() { "list" } else { path }, &old, &new, &[]);
+                self.lists(if path.is_empty() { "list" } else { path }, &old, &new, &[], is_new);
             }
             _ => self.scalars(path, text(&old).as_deref(), text(&new).as_deref(), is_new),
         }
@@ -153,6 +165,7 @@ impl Reader<'_> {
     }
 
     fn scalars(&mut self, path: &str, old: Option<&str>, new: Option<&str>, is_new: bool) {
+        new.unwrap_or("NULL").clone_into(&mut self.result);
         let Some(new) = new else {
             return self.push(path, Measure::Value, f64::from(old.is_some()), "NULL", is_new);
         };
@@ -182,7 +195,10 @@ impl Reader<'_> {
                 } else {
                     after
                 };
+                self.result = OffsetDateTime::from_unix_timestamp(after as i64)
+                    .map_or_else(|_| new.to_owned(), |time| time.date().to_string());
                 self.push(path, Measure::Time, to - from, "", is_new);
+                NOW.clone_into(&mut self.result);
                 let is_first = !matches!(before, Some(Value::Time(..)));
                 self.push(path, Measure::Value, f64::from(is_first && to == from), NOW, is_new);
             }
@@ -209,7 +225,9 @@ impl Reader<'_> {
                 measure,
                 amount,
                 value,
+                result: self.result.clone(),
                 is_new,
+                item: self.item,
                 is_in_own_row,
             });
         }

@@ -55,16 +55,13 @@ impl Idle {
         whole.or_else(|| Some(self.seconds.get_key_value(field)?.0))
     }
 
-    /// Returns when the data last changed in a run, other than by itself.
-    pub(super) fn last_work(&self, run: &Run, quiet: Duration) -> Option<Duration> {
+    /// Iterates over the snapshots of a run in which the data has changed other than by itself, the latest first.
+    pub(super) fn work(&self, run: &Run, quiet: Duration) -> impl Iterator<Item = usize> {
         let own = Self::of(run, quiet);
-        let is_work = |edit: &Edit| self.covering(&edit.field).is_none() && own.covering(&edit.field).is_none();
-        let mut changes = run.data.changes.iter();
-        Some(
-            changes
-                .rfind(|change| edits([*change], context(run)).iter().any(is_work))?
-                .at,
-        )
+        (0..run.data.changes.len()).rev().filter(move |at| {
+            let is_work = |edit: &Edit| self.covering(&edit.field).is_none() && own.covering(&edit.field).is_none();
+            edits([&run.data.changes[*at]], context(run)).iter().any(is_work)
+        })
     }
 
     /// Returns whether an edit in a run of so many seconds is like those that happen by themselves.

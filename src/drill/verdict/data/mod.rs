@@ -1,40 +1,29 @@
 //! The verdict on the application's own data: a pure function of the rows that have changed. No name of a table or column decides it.
 //!
 //! `value` reads one value, `change` finds the edits in rows and their JSON, and `totals` sums them. `baseline` knows what a job changes
-//! when nothing fails, and `idle` what changes by itself. [`compare`] holds a run against that.
+//! when nothing fails, and `idle` what changes by itself. [`compare`] holds a run against that, stage by stage. `two_triggers` judges the baseline itself.
 
 mod baseline;
 mod change;
+mod difference;
 mod idle;
 mod totals;
+mod two_triggers;
 mod value;
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 pub(crate) use self::baseline::{DataBaseline, DataDoubt, Ignored};
-use self::change::{Edit, NOW, STAMP_SECONDS, edits};
-pub(crate) use self::change::{Field, Measure};
+use self::change::edits;
+pub(crate) use self::change::{Edit, Field, Measure};
+pub(crate) use self::difference::Difference;
 pub(crate) use self::totals::Total;
 use self::totals::{Totals, totals};
-use self::value::{Context, HOUR};
+use self::value::Context;
 use super::Verdict;
-use crate::drill::acceptance::Occurrence;
 use crate::drill::observed::{DataChange, Run, TryReason};
-use crate::drill::scenario::Injection;
-
-/// A field that a run has changed otherwise than the baseline does.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Difference {
-    pub(crate) field: Field,
-    pub(crate) measure: Measure,
-    pub(crate) baseline: Total,
-    pub(crate) found: Total,
-    /// A duplicate, diverged or lost.
-    pub(crate) verdict: Verdict,
-    /// What the user would have to accept. It is filled in when the drill has ended.
-    pub(crate) occurrence: Option<Occurrence>,
-    pub(crate) is_accepted: bool,
-}
+use crate::drill::scenario::Order;
 
 /// How a run's data differs from the baseline's.
 #[derive(Clone, Debug, Default)]
@@ -61,6 +50,8 @@ fn context(run: &Run) -> Context<'_> {
         run: &run.id,
         setup_values: &run.data.setup_values,
         clocks: &run.data.clocks,
+        stages: &run.stages,
+        triggers: &run.triggers,
     }
 }
 
@@ -69,13 +60,51 @@ fn job_edits(run: &Run) -> Vec<Edit> {
     edits(&run.data.changes, context(run))
 }
 
-/// Returns whether a run has changed any data.
-pub(crate) fn has_changed_data(run: &Run) -> bool {
-    !job_edits(run).is_empty()
+/// Iterates over the edits up to the end of each stage. A cancellation may take back all that came before.
+fn edits_by_stage(run: &Run) -> impl Iterator<Item = Edit> {
+    (0..=run.last_stage()).flat_map(|stage| job_edits(&run.until_stage(stage)))
 }
 
-/// Compares what a run of one job has done to the data with the baseline.
+/// Returns the edits that were seen after these tries of a run.
+pub(crate) fn edits_of_tries(run: &Run, tries: Range<usize>) -> Vec<Edit> {
+    edits(
+        run.data
+            .changes
+            .iter()
+            .filter(|change| tries.contains(&change.try_index)),
+        context(run),
+    )
+}
+
+/// Returns whether a run has changed any data.
+pub(crate) fn has_changed_data(run: &Run) -> bool {
+    edits_by_stage(run).next().is_some()
+}
+
+/// Compares what a run of one job has done to the data with the baseline. The first stage that differs decides, because later ones
+/// inherit the difference. Only a failure goes before missing work.
 pub(crate) fn compare(baseline: &DataBaseline, run: &Run) -> DataComparison {
+    // While an event is held back, nothing is wrong with a difference.
+    let first = if run.history.order() == Some(Order::OldEventLate) {
+        run.last_stage()
+    } else {
+        0
+    };
+    let mut all = DataComparison::default();
+    for stage in first..=run.last_stage() {
+        let one = compare_stage(baseline, &run.until_stage(stage));
+        if all.differences.is_empty() || (all.failures().next().is_none() && one.failures().next().is_some()) {
+            all.differences = one.differences;
+        }
+        all.doubt = all.doubt.or(one.doubt);
+        all.other_tables.extend(one.other_tables);
+    }
+    all
+}
+
+/// Compares the data at the end of a run's latest stage.
+fn compare_stage(all_stages: &DataBaseline, run: &Run) -> DataComparison {
+    let baseline = all_stages.stage(run.last_stage());
     let mut comparison = DataComparison::default();
     let Some(expected) = baseline.plain.first().map(|plain| &plain.totals) else {
         return comparison;
@@ -92,7 +121,7 @@ pub(crate) fn compare(baseline: &DataBaseline, run: &Run) -> DataComparison {
             continue;
         }
         // A table that only a failure writes to, such as a list of failed jobs, shows nothing about the job's work.
-        if !baseline.touches(&field.table) && !baseline.is_named(field) && !is_due_to_repeat(field) {
+        if !all_stages.touches(&field.table) && !baseline.is_named(field) && !is_due_to_repeat(field) {
             comparison.other_tables.insert(field.table.clone());
             continue;
         }
@@ -109,6 +138,10 @@ pub(crate) fn compare(baseline: &DataBaseline, run: &Run) -> DataComparison {
     comparison
         .differences
         .sort_by_key(|one| (one.verdict, one.field.clone()));
+    comparison
+        .differences
+        .iter_mut()
+        .for_each(|one| one.stage = run.last_stage());
     let mut seen = BTreeSet::new();
     comparison.differences.retain(|one| seen.insert(one.field.clone()));
     comparison
@@ -135,76 +168,16 @@ fn is_within_other_count(
     })
 }
 
-/// Returns whether a time that is so many seconds from now may be now, as the local time of some zone.
-fn is_zone_offset(seconds: f64) -> bool {
-    let quarter = HOUR / 4.0;
-    seconds < 14.0 * HOUR + STAMP_SECONDS && (seconds - (seconds / quarter).round() * quarter).abs() < STAMP_SECONDS
-}
-
-impl Difference {
-    fn new(field: &Field, measure: Measure, baseline: Total, found: Total) -> Self {
-        let (field, verdict) = (field.clone(), Verdict::Duplicate);
-        Self {
-            field,
-            measure,
-            baseline,
-            found,
-            verdict,
-            occurrence: None,
-            is_accepted: false,
-        }
-    }
-
-    /// Returns it with its verdict, unless it is no difference or a harmless one.
-    fn judged(mut self, baseline: &DataBaseline, run: &Run) -> Option<Self> {
-        let (usual, measure) = (&self.baseline, self.measure);
-        // A stamp of the time that only this run has set says when, and not what.
-        if self.found.values.get(NOW) > usual.values.get(NOW) {
-            self.found.values.remove(NOW);
-            self.found
-                .values
-                .extend(usual.values.get(NOW).map(|count| (NOW.to_owned(), *count)));
-        }
-        let is_unknown = *usual == Total::default();
-        let faults = || run.faults.iter().map(|log| log.fault.kind);
-        let is_refused = faults().any(Injection::is_refusal);
-        let has_failed = faults().any(|kind| kind != Injection::Align);
-        let is_marker = baseline.is_marker(&self.field.table) && !baseline.is_named(&self.field);
-        let verdict = match self.found.excess(usual, measure) {
-            _ if self.found.equals(usual, measure) => return None,
-            // After a decline or a rejected recipient, it is right to record a second try.
-            Some(_) if is_refused && measure == Measure::Count => return None,
-            // After a fault, the record of an event may count the attempts. Any other repeat shows whether such a number adds up.
-            Some(_) if has_failed && is_marker && measure == Measure::Number => return None,
-            Some(_) => Verdict::Duplicate,
-            // It is right to give up then, too.
-            None if is_refused => return None,
-            // After a fault, a job may rightly note an error or another state. Only missing work is wrong.
-            None if has_failed => self.found.lacks_part_of(usual, measure).then_some(Verdict::Lost)?,
-            // A record of an event may say that the event came again.
-            None if is_marker => return None,
-            // So may a further key in JSON. A time that moves by minutes is mostly a deadline that was set again.
-            None if is_unknown && measure == Measure::Shift => return None,
-            None if is_unknown && measure == Measure::Time && is_zone_offset(self.found.rise + self.found.fall) => {
-                return None;
-            }
-            None if is_unknown && self.field.column.contains(['.', '[']) && !baseline.is_named(&self.field) => {
-                return None;
-            }
-            None => Verdict::Diverged,
-        };
-        Some(Self { verdict, ..self })
-    }
-}
-
 impl DataComparison {
     /// Finds the numbers that differ from job to job, and that a redelivery has moved as the first delivery did.
     fn add_repeated_moves(&mut self, baseline: &DataBaseline, run: &Run) {
         let is_repeat = |change: &&DataChange| {
             let mut tries = run.tries.iter().take(change.try_index + 1);
-            tries.any(|one| one.reason == TryReason::AfterSuccess)
+            tries.any(|one| one.reason == TryReason::AfterSuccess && one.stage == run.last_stage())
         };
-        let (again, first): (Vec<_>, Vec<_>) = run.data.changes.iter().partition(is_repeat);
+        let of_stage =
+            (run.data.changes.iter()).filter(|change| run.stage_of_try(change.try_index) == run.last_stage());
+        let (again, first): (Vec<_>, Vec<_>) = of_stage.partition(is_repeat);
         let [first, again] = [first, again].map(|changes| edits(changes, context(run)));
         for second in again
             .iter()

@@ -3,6 +3,8 @@
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
+use crate::drill::observed::{JobTrigger, Stage, TriggerKind};
+
 /// A time that is this close to a clock is "now".
 pub(super) const HOUR: f64 = 3600.0;
 const DAY: f64 = 24.0 * HOUR;
@@ -16,6 +18,8 @@ pub(super) const SETUP: &str = "{setup}";
 pub(super) const ID: &str = "_…";
 /// What the id of an event begins with.
 pub(super) const EVENT: &str = "evt_";
+/// Stands for the type of any event of a checkout. Like an id, it only says which event has come.
+const EVENT_TYPE: &str = "evt_type";
 
 /// What the values of one run are compared with.
 #[derive(Clone, Copy, Debug)]
@@ -23,6 +27,9 @@ pub(super) struct Context<'r> {
     pub(super) run: &'r str,
     pub(super) setup_values: &'r [String],
     pub(super) clocks: &'r [i64],
+    /// The stages so far, which may have a clock of their own.
+    pub(super) stages: &'r [Stage],
+    pub(super) triggers: &'r [JobTrigger],
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -48,11 +55,19 @@ impl Context<'_> {
         }
     }
 
-    /// Returns a text with placeholders for the job's number, the values of its setup and the ids of Stripe's objects.
+    /// Returns a text with placeholders for the job's number, the values of its setup, the types of its events and the ids of Stripe's objects.
     pub(super) fn normalised(&self, text: &str) -> String {
         let values = self.setup_values.iter();
         let values = values.filter(|value| *value == text || value.len() >= MIN_SETUP_VALUE);
         let text = values.fold(text.to_owned(), |text, value| text.replace(value.as_str(), SETUP));
+        let events = self
+            .triggers
+            .iter()
+            .filter(|trigger| trigger.kind == TriggerKind::Event);
+        let event = events
+            .filter(|event| text.contains('.') && text.contains(&event.name))
+            .max_by_key(|event| event.name.len());
+        let text = event.map_or_else(|| text.clone(), |event| text.replace(&event.name, EVENT_TYPE));
         let words = text.split_inclusive(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         let text: String = words.map(without_id).collect();
         match self.run {
@@ -67,7 +82,12 @@ impl Context<'_> {
 
     /// Returns whether a time is within so many seconds of a clock.
     pub(super) fn is_near_now(&self, seconds: f64, limit: f64) -> bool {
-        self.clocks.iter().any(|clock| (seconds - *clock as f64).abs() < limit)
+        let mut clocks = self
+            .clocks
+            .iter()
+            .copied()
+            .chain(self.stages.iter().filter_map(|stage| stage.clock));
+        clocks.any(|clock| (seconds - clock as f64).abs() < limit)
     }
 
     pub(super) fn is_now(&self, seconds: f64, is_date: bool) -> bool {
@@ -143,6 +163,8 @@ mod tests {
             run: "315000001",
             setup_values: &["ann@example.com".to_owned()],
             clocks: &[NOW],
+            stages: &[],
+            triggers: &[],
         };
         context.value(text, false)
     }

@@ -1,0 +1,81 @@
+//! What to change when the triggers of one job get in each other's way.
+
+use crate::drill::observed::TriggerKind;
+use crate::drill::outcome::DrillOutcome;
+use crate::drill::scenario::Order;
+use crate::drill::verdict::{Duplicate, ScenarioResult, Verdict};
+
+const FETCH_CURRENT: &str = "Events arrive late and in any order. Fetch the current object from Stripe and act on that, not on the copy in the event.";
+
+/// Returns the fix for two triggers that each do the work. `how` says what makes the claim.
+fn one_claim(outcome: &DrillOutcome, how: &str) -> String {
+    match outcome.baseline.run.has_trigger(TriggerKind::Event) {
+        true => format!(
+            "Make one claim for each payment, not for each event. Let every trigger {how}, with the id of the PaymentIntent, or of the invoice for a subscription."
+        ),
+        false => format!(
+            "Make one claim for each {0}, not for each trigger. Let every trigger {how}, with the id of the {0}.",
+            outcome.job_name()
+        ),
+    }
+}
+
+/// Returns the fix for work that is lost because a trigger never arrives.
+fn for_missing_trigger(result: &ScenarioResult) -> Option<String> {
+    let fix = match result.run.history.order()? {
+        Order::WithoutReturn => {
+            "A buyer may close the tab after paying. Do this work in the webhook too, behind one claim for each payment."
+        }
+        Order::WithoutWebhooks => {
+            "Also do this work when the payment is confirmed in another way, or let a regular job look for paid orders that lack it. Keep one claim for each payment."
+        }
+        _ => return None,
+    };
+    Some(fix.to_owned())
+}
+
+/// Returns the fix for a difference in the data, if the order or the number of the triggers has caused it.
+pub(super) fn for_data(outcome: &DrillOutcome, result: &ScenarioResult, verdict: Verdict) -> Option<String> {
+    let claim = || {
+        one_claim(
+            outcome,
+            "first insert a row under a unique key in the same transaction as this change",
+        )
+    };
+    let has_events = result.run.has_trigger(TriggerKind::Event);
+    match result.run.history.order() {
+        None => (result.run.history.is_baseline() && result.run.has_several_triggers()).then(claim),
+        Some(Order::OldEventsAgain) if verdict == Verdict::Duplicate => None,
+        Some(Order::Together | Order::Reversed) if verdict == Verdict::Duplicate => Some(claim()),
+        Some(Order::WithoutReturn | Order::WithoutWebhooks) => for_missing_trigger(result),
+        Some(Order::Together) if has_events => Some(format!(
+            "{FETCH_CURRENT} Lock the customer's row from that read to the write."
+        )),
+        Some(_) if has_events => Some(FETCH_CURRENT.to_owned()),
+        Some(_) => Some(format!(
+            "Let each trigger work out the result from the current state of the {}, under a lock, so that their order does not matter.",
+            outcome.job_name()
+        )),
+    }
+}
+
+/// Returns the fix for a call that two different triggers each make.
+pub(super) fn for_call(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> Option<String> {
+    let is_shared = result.run.has_several_triggers()
+        && result
+            .run
+            .are_from_two_triggers([duplicate.first.request.id, duplicate.repeat.request.id]);
+    let how = match duplicate.repeat.enforces_key {
+        true => "send the same idempotency key",
+        false => "insert a row under a unique key before the call",
+    };
+    // A repeat of one trigger has another cause, even if a different one made the call first.
+    let is_first_delivery = !result.name.has_number()
+        && (result.run.history.is_baseline()
+            || result
+                .run
+                .history
+                .order()
+                .is_some_and(|order| order != Order::OldEventsAgain));
+    (is_shared && is_first_delivery).then(|| one_claim(outcome, how))
+}

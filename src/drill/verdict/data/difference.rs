@@ -1,0 +1,104 @@
+//! One difference between a run's data and the baseline's, and what it means.
+
+use super::change::{Field, Measure, NOW, STAMP_SECONDS};
+use super::value::HOUR;
+use super::{DataBaseline, Total};
+use crate::drill::acceptance::Occurrence;
+use crate::drill::observed::{Run, TryReason};
+use crate::drill::scenario::{Injection, Order};
+use crate::drill::verdict::Verdict;
+
+/// A field that a run has changed otherwise than the baseline does.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Difference {
+    pub(crate) field: Field,
+    pub(crate) measure: Measure,
+    pub(crate) baseline: Total,
+    pub(crate) found: Total,
+    /// The stage at whose end it is there.
+    pub(crate) stage: usize,
+    /// The two triggers that each make the change, if no scenario is needed for that.
+    pub(crate) triggers: Option<[String; 2]>,
+    /// A duplicate, diverged or lost.
+    pub(crate) verdict: Verdict,
+    /// What the user would have to accept. It is filled in when the drill has ended.
+    pub(crate) occurrence: Option<Occurrence>,
+    pub(crate) is_accepted: bool,
+}
+
+/// Returns whether a time that is so many seconds from now may be now, as the local time of some zone.
+fn is_zone_offset(seconds: f64) -> bool {
+    let quarter = HOUR / 4.0;
+    seconds < 14.0 * HOUR + STAMP_SECONDS && (seconds - (seconds / quarter).round() * quarter).abs() < STAMP_SECONDS
+}
+
+impl Difference {
+    pub(super) fn new(field: &Field, measure: Measure, baseline: Total, found: Total) -> Self {
+        let (field, verdict) = (field.clone(), Verdict::Duplicate);
+        Self {
+            field,
+            measure,
+            baseline,
+            found,
+            stage: 0,
+            triggers: None,
+            verdict,
+            occurrence: None,
+            is_accepted: false,
+        }
+    }
+
+    /// Returns it with its verdict, unless it is no difference or a harmless one.
+    pub(super) fn judged(mut self, baseline: &DataBaseline, run: &Run) -> Option<Self> {
+        let (usual, measure) = (&self.baseline, self.measure);
+        // A stamp of the time that only this run has set says when, and not what.
+        if self.found.values.get(NOW) > usual.values.get(NOW) {
+            self.found.values.remove(NOW);
+            self.found
+                .values
+                .extend(usual.values.get(NOW).map(|count| (NOW.to_owned(), *count)));
+        }
+        let is_unknown = *usual == Total::default();
+        let faults = || run.faults.iter().map(|log| log.fault.kind);
+        let is_refused = faults().any(Injection::is_refusal);
+        let has_failed = faults().any(|kind| kind != Injection::Align) || run.history.leaves_out_trigger();
+        let order = run.history.order();
+        let has_other_events =
+            run.has_try(TryReason::SecondEvent) || order.is_some_and(|order| order != Order::OldEventsAgain);
+        let is_marker = baseline.is_marker(&self.field.table) && !baseline.is_named(&self.field);
+        let verdict = match self.found.excess(usual, measure) {
+            _ if self.found.equals(usual, measure) => return None,
+            // Which events are recorded depends on which come, and when.
+            _ if is_marker && has_other_events => return None,
+            // After a decline or a rejected recipient, it is right to record a second try.
+            Some(_) if is_refused && measure == Measure::Count => return None,
+            // After a fault, the record of an event may count the attempts. Any other repeat shows whether such a number adds up.
+            Some(_) if has_failed && is_marker && measure == Measure::Number => return None,
+            Some(_) => Verdict::Duplicate,
+            // It is right to give up then, too.
+            None if is_refused => return None,
+            // After a fault, a job may rightly note an error or another state. Only missing work is wrong.
+            None if has_failed => self.found.lacks_part_of(usual, measure).then_some(Verdict::Lost)?,
+            // A record of an event may say that the event came again.
+            None if is_marker => return None,
+            // So may a further key in JSON. A time that moves by minutes is mostly a deadline that was set again.
+            None if is_unknown && measure == Measure::Shift => return None,
+            None if is_unknown && measure == Measure::Time && is_zone_offset(self.found.rise + self.found.fall) => {
+                return None;
+            }
+            None if is_unknown && self.field.column.contains(['.', '[']) && !baseline.is_named(&self.field) => {
+                return None;
+            }
+            // In another order, a stored copy may be that of another object, with other keys.
+            None if matches!(order, Some(Order::Reversed | Order::Together))
+                && self.found == Total::default()
+                && self.field.column.contains(['.', '['])
+                && !baseline.is_named(&self.field) =>
+            {
+                return None;
+            }
+            None => Verdict::Diverged,
+        };
+        Some(Self { verdict, ..self })
+    }
+}
