@@ -1,6 +1,7 @@
 //! Verdicts and findings on runs that are written down here, so that no process starts.
 
 mod accept;
+mod checkout;
 mod data;
 mod decision;
 mod extended;

@@ -7,6 +7,7 @@ mod cards;
 mod catalog;
 mod checkout;
 mod checkout_options;
+mod checkout_stages;
 mod collection;
 mod declines;
 mod disputes;

@@ -11,7 +11,7 @@ use crate::drill::acceptance::{Occurrence, slug};
 use crate::drill::assumption::Assumed;
 use crate::drill::observed::{STATE_TABLE, TryReason};
 use crate::drill::outcome::DrillOutcome;
-use crate::drill::scenario::{Injection, Order, ScenarioName};
+use crate::drill::scenario::{Injection, ScenarioName};
 use crate::drill::verdict::data::{DataDoubt, Difference, Field, Measure};
 use crate::drill::verdict::{Loss, ScenarioResult, Verdict};
 use crate::drill::wording::{and, distinct, shortened};
@@ -81,7 +81,7 @@ fn finding(outcome: &DrillOutcome, verdict: Verdict, mut cases: Vec<Case<'_>>) -
     let order = example.run.history.order();
     let title = match first.verdict {
         _ if first.triggers.is_some() => format!("Two triggers of one {} each change {fields}", outcome.event),
-        Verdict::Diverged if matches!(order, Some(Order::OldEventsAgain | Order::OldEventLate)) => {
+        Verdict::Diverged if example.run.history.has_old_events() => {
             format!("An old event changes {fields} after the cancellation")
         }
         Verdict::Diverged if order.is_some() => format!("The result in {fields} depends on the order of the triggers"),
@@ -92,8 +92,8 @@ fn finding(outcome: &DrillOutcome, verdict: Verdict, mut cases: Vec<Case<'_>>) -
         Verdict::Diverged => format!("A repeated {} changes the result in {fields}", outcome.event),
         _ => format!("The change to {fields} can be lost unnoticed"),
     };
-    let mut why = match first.triggers {
-        Some(_) => format!("With one of them, {usual}. Without any fault, {found}."),
+    let mut why = match &first.triggers {
+        Some([one, other]) => format!("With {one} alone, {usual}. With {other} too, {found}."),
         None => format!(
             "Without a fault, {usual}. When {}, {found}.",
             outcome.story(example.name)
@@ -107,7 +107,7 @@ fn finding(outcome: &DrillOutcome, verdict: Verdict, mut cases: Vec<Case<'_>>) -
         ),
         false => history(outcome, example, None),
     };
-    if example.run.has_several_triggers() {
+    if example.run.has_several_triggers() || example.name.scenario.repeats_webhooks() {
         why = format!("{why}\n{}", numbered(outcome, &steps));
     }
     let mut scenarios: Vec<_> = cases.iter().map(|(result, _)| result.name).collect();
@@ -168,11 +168,18 @@ pub(crate) fn name(field: &Field) -> String {
 /// Returns the headline for a finding: `When the event arrives again, users.credits rises by 120, not 60.`
 pub(crate) fn headline(outcome: &DrillOutcome, finding: &Finding) -> Option<String> {
     let (first, scenario) = (finding.differences.first()?, finding.scenarios[0]);
-    let story = match &first.triggers {
-        Some([one, other]) => format!("one {} brings {one} and {other}", outcome.event),
-        None => outcome.story(scenario).trim_end_matches(" after a success").to_owned(),
-    };
-    Some(format!("When {story}, {}.", first.summary()))
+    if first.triggers.is_some() {
+        return Some(format!(
+            "Even without a fault, {} for one {}.",
+            first.summary().replace(", not ", " instead of "),
+            outcome.event
+        ));
+    }
+    Some(format!(
+        "When {}, {}.",
+        outcome.story(scenario).trim_end_matches(" after a success"),
+        first.summary()
+    ))
 }
 
 impl Difference {
@@ -189,7 +196,7 @@ impl Difference {
         let parts: Vec<_> = parts.filter(|part| !part.is_empty()).collect();
         let cause = match () {
             () if self.triggers.is_some() => "no-fault",
-            () if matches!(history.order(), Some(Order::OldEventsAgain | Order::OldEventLate)) => "old-event",
+            () if history.has_old_events() => "old-event",
             () if history.order().is_some() && !history.is_concurrent() => "other-order",
             () if history.is_concurrent() || history.redelivers_while_held() => "concurrent-run",
             () if run.has_fault(Injection::FailRead) && !run.has_try(TryReason::AfterError) => "failed-read",
@@ -254,6 +261,18 @@ pub(super) fn for_doubt(outcome: &DrillOutcome, doubt: &DataDoubt) -> Advice {
                     format!("Stop that work for the drill. {exact}"),
                 ),
             )
+        }
+        DataDoubt::SameAmountTwice(field) => {
+            let why = format!(
+                "Without a fault, two triggers of one {} each add a row with the same amount to {}. The rows have different texts, so only you know whether both are meant.",
+                outcome.event,
+                name(field)
+            );
+            let fix = format!(
+                "If both record the same grant or payment, give the table a unique key made from the {}.",
+                outcome.job_name()
+            );
+            (field, Advice::new("One amount may be recorded twice", why, fix))
         }
         DataDoubt::MovesAgain(field) => {
             let why = format!(

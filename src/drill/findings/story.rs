@@ -7,7 +7,7 @@ use super::data::name;
 use super::data_wording::shown_value;
 use crate::drill::observed::{Run, TriggerKind, Try, TryReason};
 use crate::drill::outcome::{CallName, DrillOutcome};
-use crate::drill::scenario::{Order, ScenarioName};
+use crate::drill::scenario::ScenarioName;
 use crate::drill::verdict::data::{Difference, Edit, Measure, edits_of_tries};
 use crate::drill::verdict::{Duplicate, ScenarioResult, state};
 use crate::drill::wording::{and, counted, distinct, shortened};
@@ -151,17 +151,14 @@ pub(super) fn story(outcome: &DrillOutcome, result: &ScenarioResult, focus: Focu
     let moments = moments(run);
     for (index, stage) in run.stages.iter().enumerate().take(last_stage + 1) {
         let own = moments.iter().filter(|moment| moment.stage() == index);
-        let told: Vec<_> = own
-            .clone()
-            .filter_map(|moment| step(outcome, result, moment, focus))
-            .collect();
-        let is_delayed = run.history.order() == Some(Order::OldEventLate) && own.count() == 0;
+        let told: Vec<_> = own.filter_map(|moment| step(outcome, result, moment, focus)).collect();
+        let is_delayed = run.history.delayed_stage() == Some(index);
         let is_told = !told.is_empty()
             || is_delayed
             || index == 0
             || (index == last_stage && !matches!(focus, Focus::Everything));
         if is_told && !stage.story.is_empty() {
-            steps.push(stage.story.clone() + if is_delayed { ", and its event is delayed" } else { "" });
+            steps.push(stage.story.clone() + if is_delayed { ", and its events are delayed" } else { "" });
         }
         steps.extend(told);
         steps.extend((index == 0 && run.history.leaves_out_trigger()).then(|| outcome.story(result.name)));

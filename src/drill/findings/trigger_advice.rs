@@ -48,8 +48,8 @@ pub(super) fn for_data(outcome: &DrillOutcome, result: &ScenarioResult, verdict:
         Some(Order::OldEventsAgain) if verdict == Verdict::Duplicate => None,
         Some(Order::Together | Order::Reversed) if verdict == Verdict::Duplicate => Some(claim()),
         Some(Order::WithoutReturn | Order::WithoutWebhooks) => for_missing_trigger(result),
-        Some(Order::Together) if has_events => Some(format!(
-            "{FETCH_CURRENT} Lock the customer's row from that read to the write."
+        Some(Order::Together | Order::Reversed) if has_events && verdict == Verdict::Diverged => Some(format!(
+            "{FETCH_CURRENT} Lock the customer's row from that read to the write. A column that only notes which trigger came first is harmless."
         )),
         Some(_) if has_events => Some(FETCH_CURRENT.to_owned()),
         Some(_) => Some(format!(

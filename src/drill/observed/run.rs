@@ -8,7 +8,7 @@ use super::data::WatchedData;
 use super::fault_log::{FaultLog, FaultState};
 use super::request::Request;
 use super::trigger_end::{EndKind, TriggerEnd};
-use super::triggers::{JobTrigger, Stage, WebhookDelivery};
+use super::triggers::{JobTrigger, Stage, TriggerKind, WebhookDelivery};
 use crate::drill::scenario::History;
 use crate::ledger::Fate;
 use crate::ledger::summary::Transport;
@@ -200,8 +200,12 @@ impl Run {
 
     /// Does the same for any of its jobs.
     pub(crate) fn final_error_of(&self, job: usize) -> Option<&TriggerEnd> {
-        let mut triggers = [None].into_iter().chain((0..self.triggers.len()).map(Some));
-        triggers.find_map(|trigger| self.final_error_at(job, trigger))
+        // A mock's webhook is not the drill's event, and its endpoint may be none of the workflow's.
+        let own = (0..self.triggers.len()).filter(|index| self.triggers[*index].kind != TriggerKind::Webhook);
+        [None]
+            .into_iter()
+            .chain(own.map(Some))
+            .find_map(|trigger| self.final_error_at(job, trigger))
     }
 
     /// Does the same for one trigger of a job.

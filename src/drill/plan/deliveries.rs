@@ -3,9 +3,6 @@
 use crate::drill::observed::{JobTrigger, Run, TriggerKind, TryReason};
 use crate::drill::scenario::Order;
 
-/// The stage whose events an `OldEventLate` holds back: a subscription's change.
-const DELAYED_STAGE: usize = 1;
-
 /// Triggers that are sent at the same moment, by their index.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Batch {
@@ -34,8 +31,8 @@ pub(crate) fn batches(run: &Run) -> Vec<Batch> {
         Some(Order::OldEventsAgain) if is_last => {
             again = select(&|one| one.stage < stage && one.kind == TriggerKind::Event)
         }
-        Some(Order::OldEventLate) if stage == DELAYED_STAGE => first.clear(),
-        Some(Order::OldEventLate) if is_last => first.extend(select(&|trigger| trigger.stage == DELAYED_STAGE)),
+        Some(Order::Late(delayed)) if stage == delayed => first.clear(),
+        Some(Order::Late(delayed)) if is_last => first.extend(select(&|trigger| trigger.stage == delayed)),
         Some(Order::WithoutReturn) => first.retain(|index| kind(index) != TriggerKind::Return),
         Some(Order::WithoutWebhooks) => first.retain(|index| kind(index) != TriggerKind::Event),
         Some(Order::Without(left_out)) => first.retain(|index| *index != left_out),

@@ -15,7 +15,7 @@ use super::error::DrillError;
 use super::options::DrillOptions;
 use super::scenario::{Applies, Injection, ScenarioName, Subject, scenarios_for};
 use super::verdict::Baseline;
-use super::wording::counted;
+use super::wording::{counted, distinct};
 use crate::ledger::summary::{Action, Transport};
 
 /// The most reads that get a fault.
@@ -87,7 +87,14 @@ impl Plan {
         {
             plan.omit(
                 &webhook.event_type,
-                "its endpoint rejects this webhook even without a fault",
+                "its endpoint fails for this webhook even without a fault",
+            );
+        }
+        let webhooks = baseline.run.webhooks.iter().filter(|one| one.has_succeeded());
+        if baseline.data.is_some() && distinct(webhooks.map(|one| one.event_id.clone())).len() > 1 {
+            plan.omit(
+                "whether two of the mock's webhooks make the same change",
+                "they arrive at once; --stripe-checkout sends them one by one",
             );
         }
         if sampled.len() < baseline.calls.len() {

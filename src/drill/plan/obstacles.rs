@@ -72,7 +72,10 @@ fn lacks(options: &DrillOptions, baseline: &Baseline, needs: Needs) -> Option<&'
             options.traits().has_mock_events,
             "it needs --stripe-checkout or --stripe-event",
         ),
-        Needs::MockWebhooks => (has_webhooks, "the Stripe mock delivered no webhook in the baseline"),
+        Needs::MockWebhooks => (
+            has_webhooks,
+            "no endpoint accepted a webhook of the Stripe mock in the baseline",
+        ),
         Needs::AnyWebhooks => (
             has_webhooks || run.has_trigger(TriggerKind::Event),
             "it needs --stripe-checkout, or a webhook of the Stripe mock in the baseline",

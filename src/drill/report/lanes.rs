@@ -8,7 +8,7 @@ use crate::drill::findings::story::{Moment, described, is_about, moments};
 use crate::drill::observed::{Run, TriggerKind};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::verdict::ScenarioResult;
-use crate::drill::verdict::data::{Edit, Measure};
+use crate::drill::verdict::data::Edit;
 use crate::drill::wording::{counted, distinct};
 
 /// The most changes to the data that one step shows.
@@ -124,7 +124,7 @@ fn changes(outcome: &DrillOutcome, result: &ScenarioResult, moment: &Moment<'_>)
         let mut differences = result.judgement.data.differences.iter();
         differences.any(|one| moment.stage() <= one.stage && is_about(edit, one))
     };
-    let is_plain = |edit: &Edit| compared.contains(&edit.field) && (!edit.is_new || edit.measure == Measure::Count);
+    let is_plain = |edit: &Edit| compared.contains(&edit.field) && !edit.is_new;
     let mut all: Vec<Line> = Vec::new();
     for edit in moment.edits.iter().filter(|edit| differs(edit) || is_plain(edit)) {
         all.extend(Some((described(edit), differs(edit))).filter(|line| !all.contains(line)));

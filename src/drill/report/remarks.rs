@@ -116,10 +116,27 @@ pub(super) fn warnings(outcome: &DrillOutcome) -> Vec<(String, Vec<ScenarioName>
     distinct(outcome.warnings.iter().map(condition))
         .into_iter()
         .map(warning)
+        .chain(shared_field_warnings(outcome))
         .chain(like_payments_warning(outcome))
         .chain(unpaid_repeats_warning(outcome))
         .chain((outcome.target.shares_customer).then(|| (SHARED_CUSTOMER.to_owned(), Vec::new())))
         .collect()
+}
+
+fn shared_field_warnings(outcome: &DrillOutcome) -> impl Iterator<Item = (String, Vec<ScenarioName>)> {
+    let shared = outcome
+        .baseline
+        .data
+        .iter()
+        .flat_map(|data| data.shared_by_two_triggers());
+    shared.map(|(field, [one, other])| {
+        let text = format!(
+            "{} and {other} each add to {}, but not the same. Check that both are meant.",
+            capitalized(&one),
+            data::name(&field)
+        );
+        (text, vec![ScenarioName::BASELINE])
+    })
 }
 
 fn unpaid_repeats_warning(outcome: &DrillOutcome) -> Option<(String, Vec<ScenarioName>)> {

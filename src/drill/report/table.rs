@@ -2,7 +2,7 @@
 
 use crate::drill::findings::data;
 use crate::drill::outcome::DrillOutcome;
-use crate::drill::scenario::{BASELINE, SCENARIOS, Scenario, ScenarioName};
+use crate::drill::scenario::{BASELINE, Needs, SCENARIOS, Scenario, ScenarioName};
 use crate::drill::verdict::data::Field;
 use crate::drill::verdict::{ScenarioResult, Verdict};
 use crate::drill::wording::{distinct, times};
@@ -126,11 +126,16 @@ pub(super) fn table(outcome: &DrillOutcome) -> Table {
     table_by(outcome, |scenario| scenario.column)
 }
 
-/// Returns the table with one column in place of those that only extended scenarios have.
+/// Returns the table with one column in place of those that only extended scenarios and other orders have.
 pub(super) fn narrow_table(outcome: &DrillOutcome) -> Table {
     table_by(outcome, |scenario| {
         let is_basic = |other: &Scenario| !other.is_extended && other.column == scenario.column;
-        if !scenario.is_extended || SCENARIOS.iter().any(is_basic) {
+        if scenario
+            .needs
+            .is_some_and(|needs| matches!(needs, Needs::SeveralTriggers | Needs::Stages))
+        {
+            OTHER
+        } else if !scenario.is_extended || SCENARIOS.iter().any(is_basic) {
             scenario.column
         } else {
             OTHER
@@ -147,8 +152,14 @@ fn table_by(outcome: &DrillOutcome, column_of: fn(&Scenario) -> &'static str) ->
             .map(|result| result.name)
             .chain(outcome.pending.iter().copied())
     };
-    let all = [BASELINE.column].into_iter().chain(SCENARIOS.iter().map(column_of));
-    let used = all.filter(|column| names().any(|name| column_of(name.last()) == *column));
+    let mut all: Vec<_> = [BASELINE.column]
+        .into_iter()
+        .chain(SCENARIOS.iter().map(column_of))
+        .collect();
+    all.sort_by_key(|column| *column == OTHER);
+    let used = all
+        .into_iter()
+        .filter(|column| names().any(|name| column_of(name.last()) == *column));
     let columns = distinct(used.map(str::to_owned));
     let baseline = &outcome.baseline;
     let row = |call: usize| {
@@ -246,8 +257,18 @@ fn data_rows(outcome: &DrillOutcome, columns: &[String], column_of: fn(&Scenario
     let rows = tables.iter().map(|table| {
         let cells = columns.iter().map(|column| {
             let own = results().filter(|result| column_of(result.name.last()) == column);
-            own.map(|result| data_cell(result, table))
-                .min_by_key(|cell| (cell.verdict, usize::MAX - cell.count))
+            let cells = own.map(|result| data_cell(result, table));
+            // What is done twice without any fault is done twice in a scenario that ends like the baseline.
+            let in_baseline = || {
+                outcome
+                    .result(ScenarioName::BASELINE)
+                    .map(|baseline| data_cell(baseline, table))
+            };
+            let cells = cells.map(|cell| match in_baseline() {
+                Some(usual) if cell.verdict == Verdict::Safe && usual.count > 1 => usual,
+                _ => cell,
+            });
+            cells.min_by_key(|cell| (cell.verdict, usize::MAX - cell.count))
         });
         Row {
             number: DATA.to_owned(),

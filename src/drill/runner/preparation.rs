@@ -21,6 +21,8 @@ use crate::drill::scenario::ScenarioName;
 use crate::drill::verdict::data::{DataBaseline, has_changed_data};
 use crate::drill::verdict::state::request_shape;
 use crate::drill::verdict::{Baseline, Doubt, Neighbours, disturbance, reused_key, unmodelled};
+use crate::drill::wording::counted;
+use crate::duration;
 use crate::ledger::summary::{Action, Category};
 
 /// How long a call is held to see whether the trigger ends without it.
@@ -32,13 +34,23 @@ const LOG_TIME: Duration = Duration::from_millis(200);
 pub(super) const PLAIN_RUNS: usize = 3;
 
 /// Runs the workflow until two runs agree, at most four times. Also returns a doubt that the runs raise.
-pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Baseline, Option<Doubt>), DrillError> {
+pub(crate) async fn baseline(
+    session: &Session<'_>,
+    pace: Pace,
+    tell: &(dyn Fn(String) + Sync),
+) -> Result<(Baseline, Option<Doubt>), DrillError> {
     let options = session.options;
     session.recorder.lock().neighbours = None;
     let stepwise = |trigger_pause| Pace { trigger_pause, ..pace };
     let mut first = fault_free(session, &Baseline::default(), stepwise(SHORT_QUIET)).await?;
     let mut provisional = Baseline::new(first.clone(), &first, &options.spec.assume);
     provisional.data = first_data(session, &first, pace).await?;
+    if first.has_several_triggers() {
+        let triggers = counted(first.triggers.len(), "trigger");
+        tell(format!(
+            "One job has {triggers}. A few more runs show what each of them does…"
+        ));
+    }
     let has_only_data = provisional.calls.is_empty() && provisional.data.is_some();
     if provisional.calls.is_empty() && !has_changed_data(&first) {
         return Err(explained(
@@ -49,6 +61,10 @@ pub(crate) async fn baseline(session: &Session<'_>, pace: Pace) -> Result<(Basel
     let (assumptions, mut data) = (assumptions(options, &provisional), provisional.data.clone());
     if first.has_several_triggers() && (provisional.is_async || data.as_ref().is_some_and(|data| data.is_late)) {
         // Work that follows a response can be told from the next trigger's only after the whole quiet time.
+        let quiet = duration::text(pace.quiet);
+        tell(format!(
+            "It goes on working after its response, so one run waits {quiet} (--quiet) after each trigger."
+        ));
         first = fault_free(session, &provisional, stepwise(pace.quiet)).await?;
         data.iter_mut().for_each(|data| data.add_plain_run(&first));
     }

@@ -196,7 +196,8 @@ impl Record {
 
     /// Returns when any run was last busy. One whose call is held is busy now, and may keep a worker from the others.
     pub(crate) fn last_activity(&self) -> Instant {
-        let is_holding = self.holds.values().any(|(.., is_taken)| *is_taken);
+        // No worker waits for a late commit whose client has left.
+        let is_holding = (self.holds.values()).any(|(request, _, is_taken)| *is_taken && !self.is_abandoned(*request));
         if is_holding { Instant::now() } else { self.last_call() }
     }
 

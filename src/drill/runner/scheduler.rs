@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::executor::execute;
+use super::executor::play;
 use super::playback::Playback;
 use super::rejections::Rejections;
 use super::session::{Pace, Session};
@@ -24,7 +24,7 @@ use crate::drill::observed::{EndKind, RunFailure};
 use crate::drill::options::DrillOptions;
 use crate::drill::outcome::{DirectConnections, DrillOutcome, network};
 use crate::drill::plan::Plan;
-use crate::drill::scenario::{Redelivery, ScenarioName};
+use crate::drill::scenario::{History, Redelivery, ScenarioName, Step};
 use crate::drill::verdict::{Baseline, Doubt, ScenarioResult, Verdict};
 use crate::terminal::printable_lines;
 
@@ -52,7 +52,7 @@ pub(crate) enum DrillStep {
     Done(Box<ScenarioResult>),
     /// A scenario is run again, alone.
     Confirming(ScenarioName),
-    /// A line about what happens between drills.
+    /// A line about what happens between drills, or before the scenarios.
     Note(String),
 }
 
@@ -180,7 +180,11 @@ impl Scheduler<'_> {
         let (mut baseline_pace, mut earlier) = (self.pace, DrillOutcome::default());
         loop {
             self.tell(DrillStep::Baseline);
-            let (baseline, doubt) = match preparation::baseline(self.session, baseline_pace).await {
+            let (baseline, doubt) = match preparation::baseline(self.session, baseline_pace, &|line| {
+                self.tell(DrillStep::Note(line))
+            })
+            .await
+            {
                 // The second run may only have been slower than the short wait.
                 Err(DrillError::KnownEvent(_))
                     if !baseline_pace.is_patient && self.session.may_call_late() && options.traits().names_run =>
@@ -199,6 +203,15 @@ impl Scheduler<'_> {
             outcome.take_over_duplicates(std::mem::take(&mut earlier));
             outcome.doubt = self.failed_handshake().await?.or(doubt);
             outcome.quiet = self.may_call_late(&outcome.baseline).then_some(self.pace.quiet);
+            let in_baseline = outcome
+                .result(ScenarioName::BASELINE)
+                .filter(|result| result.run.has_several_triggers());
+            if in_baseline.is_some_and(|result| result.verdict().is_failure()) {
+                self.tell(DrillStep::Note(
+                    "Two triggers do the same work even without a fault. The scenarios look for further problems."
+                        .to_owned(),
+                ));
+            }
             self.deliver_first_event(outcome).await?;
             self.run_pending(outcome, self.jobs(outcome)).await?;
             if !self.has_grown(&outcome.baseline) || options.stop.is_cancelled() {
@@ -261,7 +274,16 @@ impl Scheduler<'_> {
         outcome: &DrillOutcome,
         name: ScenarioName,
     ) -> Result<Option<ScenarioResult>, DrillError> {
-        match execute(self.session, &outcome.baseline, name, self.pace).await {
+        self.play_alone(outcome, name, self.session.options.history(name)).await
+    }
+
+    async fn play_alone(
+        &self,
+        outcome: &DrillOutcome,
+        name: ScenarioName,
+        history: History,
+    ) -> Result<Option<ScenarioResult>, DrillError> {
+        match play(self.session, &outcome.baseline, history.into(), self.pace).await {
             Err(DrillError::Stopped) => Ok(None),
             run => Ok(Some(ScenarioResult::new(&outcome.baseline, name, run?))),
         }
@@ -289,7 +311,12 @@ impl Scheduler<'_> {
                 continue;
             };
             let known = race.judgement.failures();
-            let again = self.run_alone(outcome, race.name).await?;
+            let mut history = self.session.options.history(race.name);
+            // The first round has raced the calls. Holding them again would only make a handler wait at its own lock.
+            if race.run.has_several_triggers() && outcome.baseline.data.is_some() {
+                history.steps.retain(|step| !matches!(step, Step::Fault(_)));
+            }
+            let again = self.play_alone(outcome, race.name, history).await?;
             if let Some(again) = again.filter(|again| again.judgement.failures() > known) {
                 self.record(outcome, again);
             }

@@ -12,7 +12,7 @@ use crate::drill::verdict::Baseline;
 pub(crate) async fn play_alone(options: &DrillOptions, history: History) -> (Baseline, Run) {
     let ((session, stream), pace) = (Session::open(options).await.unwrap(), Pace::of(options));
     let play = async {
-        let (baseline, _) = preparation::baseline(&session, pace).await.unwrap();
+        let (baseline, _) = preparation::baseline(&session, pace, &drop).await.unwrap();
         let run = super::executor::play(&session, &baseline, Playback::from(history), pace).await;
         (baseline, run.unwrap())
     };

@@ -40,7 +40,10 @@ pub(super) fn check(options: &DrillOptions, run: &Run) -> Result<(), DrillError>
             "--event-types names none of the checkout's events. They are {made}"
         )));
     }
-    let error_of = |index: usize| run.final_error_at(0, Some(index));
+    let error_of = |index: usize| {
+        run.final_error_at(0, Some(index))
+            .filter(|_| run.triggers[index].kind != TriggerKind::Webhook)
+    };
     let Some((trigger, end)) = (0..run.triggers.len()).find_map(|index| Some((&run.triggers[index], error_of(index)?)))
     else {
         return Ok(());
@@ -53,6 +56,7 @@ pub(super) fn check(options: &DrillOptions, run: &Run) -> Result<(), DrillError>
     );
     let hint = match trigger.kind {
         _ if end.is_unreachable() => String::new(),
+        _ if options.spec.once && trigger.kind != TriggerKind::Return => "\nBecause of --once, it was not retried.".to_owned(),
         TriggerKind::Return => {
             "\nIf the page needs a login, let --setup print the buyer's `Cookie:` line. --no-return-page leaves the visit out.".to_owned()
         }

@@ -55,8 +55,8 @@ pub(crate) enum Order {
     Reversed,
     /// After the last stage, the events of all earlier ones come again.
     OldEventsAgain,
-    /// The events of the second stage come only after the last.
-    OldEventLate,
+    /// The events of the stage with this index come only after the last.
+    Late(usize),
     WithoutReturn,
     WithoutWebhooks,
     /// All but the trigger with this index. That shows whether the trigger adds to a number.
@@ -187,6 +187,18 @@ impl History {
             Step::Arrange(order) => Some(*order),
             _ => None,
         })
+    }
+
+    /// Returns the stage whose events come only after the last.
+    pub(crate) fn delayed_stage(&self) -> Option<usize> {
+        match self.order()? {
+            Order::Late(stage) => Some(stage),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn has_old_events(&self) -> bool {
+        matches!(self.order(), Some(Order::OldEventsAgain | Order::Late(_)))
     }
 
     /// Returns whether a trigger never arrives.

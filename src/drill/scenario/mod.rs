@@ -39,6 +39,10 @@ pub(crate) struct Scenario {
 /// The time in which a provider collects an open invoice, or retries a declined one.
 pub(crate) const LATER_WORK: Duration = Duration::from_hours(4 * 24);
 
+/// The stages of a subscription between its first payment and its cancellation.
+const CHANGE: usize = 1;
+pub(crate) const RENEWAL: usize = 2;
+
 /// What a scenario is run for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Subject {

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::{
-    Applies, Fault, Injection, LATER_WORK, Needs, Order, Place, Point, Redelivery, Scenario, Step, Subject, Trigger,
-    When,
+    Applies, CHANGE, Fault, Injection, LATER_WORK, Needs, Order, Place, Point, RENEWAL, Redelivery, Scenario, Step,
+    Subject, Trigger, When,
 };
 
 /// The run without a fault, with which all others are compared.
@@ -67,7 +67,9 @@ pub(crate) static SCENARIOS: &[Scenario] = {
         row("old-event-again", "other order", Event, "old events arrive again after the cancellation",
             &[Arrange(Order::OldEventsAgain), DELIVER]).needs(Needs::Stages),
         row("old-event-late", "other order", Event, "an old event first arrives after the cancellation",
-            &[Arrange(Order::OldEventLate), DELIVER]).needs(Needs::Stages),
+            &[Arrange(Order::Late(CHANGE)), DELIVER]).needs(Needs::Stages),
+        row("renewal-late", "other order", Event, "a renewal's events first arrive after the cancellation",
+            &[Arrange(Order::Late(RENEWAL)), DELIVER]).needs(Needs::Stages),
         row("second-event", "event again", Event, "Stripe sends a second Event for the same object",
             &[DELIVER, Step::Deliver { job: 0, trigger: Trigger::SecondEvent }]).needs(Needs::MockEvents),
         row("hang", "timeout", ANY_CALL, "the response to {call} does not come",

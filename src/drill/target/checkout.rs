@@ -120,7 +120,7 @@ impl CheckoutTarget {
     }
 
     fn return_page(&self, url: Option<&str>) -> Option<JobTrigger> {
-        let why = match url.map(|url| (url, own_path(&self.application, url))) {
+        let why = match url.map(|url| (url, own_path(&self.application, "/", url))) {
             _ if !self.visits_return_page => "left out by --no-return-page".to_owned(),
             Some((_, Some(path))) => return Some(JobTrigger::new(0, TriggerKind::Return, &shown(&path), &path)),
             Some((url, None)) => format!(

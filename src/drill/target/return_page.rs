@@ -1,12 +1,12 @@
 //! The buyer's visit to the page that follows a checkout. It never leaves the application's own origin.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use http::Method;
 use http::header::{LOCATION, SET_COOKIE};
 use tokio::sync::Barrier;
+use url::{Host, Position, Url};
 
 use super::url::end_of;
 use crate::deliver::{DeliveryTarget, HttpSender, OutgoingRequest};
@@ -43,27 +43,27 @@ impl Cookies {
 }
 
 /// Returns the path and query of a URL if it is on the application's origin. All names of this machine count as one host.
-pub(super) fn own_path(application: &DeliveryTarget, url: &str) -> Option<String> {
-    let url = url.split('#').next().unwrap_or_default().replace(' ', "%20");
-    if url.starts_with('/') && !url.starts_with("//") {
-        return Some(url);
-    }
-    let page = DeliveryTarget::parse(&url).ok()?;
-    let is_loopback = |host: &str| {
-        host == "localhost"
-            || host
-                .trim_matches(['[', ']'])
-                .parse::<IpAddr>()
-                .is_ok_and(|address| address.is_loopback())
+/// A relative URL begins at the page with the path `from`.
+pub(super) fn own_path(application: &DeliveryTarget, from: &str, url: &str) -> Option<String> {
+    let base = Url::parse(&own_url(application, from)).ok()?;
+    let page = base.join(url).ok()?;
+    let is_loopback = |url: &Url| match url.host() {
+        Some(Host::Domain(name)) => name == "localhost",
+        Some(Host::Ipv4(address)) => address.is_loopback(),
+        Some(Host::Ipv6(address)) => address.is_loopback(),
+        None => false,
     };
-    let is_same_host =
-        page.host() == application.host() || (is_loopback(page.host()) && is_loopback(application.host()));
-    let is_same_origin =
-        is_same_host && (page.port(), page.is_secure()) == (application.port(), application.is_secure());
-    is_same_origin.then(|| page.path().to_owned())
+    let is_same_host = page.host() == base.host() || (is_loopback(&page) && is_loopback(&base));
+    let is_same_origin = is_same_host && (page.scheme(), page.port()) == (base.scheme(), base.port());
+    is_same_origin.then(|| page[Position::BeforePath..Position::AfterQuery].to_owned())
 }
 
-/// Opens a path of the application, and follows its redirects there. Also returns the path at which that ended.
+fn own_url(application: &DeliveryTarget, path: &str) -> String {
+    let scheme = if application.is_secure() { "https" } else { "http" };
+    format!("{scheme}://{}{path}", application.authority())
+}
+
+/// Opens a path of the application, and follows its redirects there. Also returns where the buyer is sent in the end.
 pub(super) async fn visit(
     sender: &HttpSender,
     application: &DeliveryTarget,
@@ -71,10 +71,9 @@ pub(super) async fn visit(
     mut cookies: Cookies,
     mut barrier: Option<Arc<Barrier>>,
 ) -> (TriggerEnd, String) {
-    let scheme = if application.is_secure() { "https" } else { "http" };
     let mut redirects = 0;
     loop {
-        let page = DeliveryTarget::parse(&format!("{scheme}://{}{path}", application.authority()));
+        let page = DeliveryTarget::parse(&own_url(application, &path));
         let (page, request) = match page
             .map_err(|error| format!("the URL {error}"))
             .and_then(|page| Ok((page, request(&cookies)?)))
@@ -83,24 +82,24 @@ pub(super) async fn visit(
             Err(why) => return (TriggerEnd::new(EndKind::NotStarted, why), path),
         };
         let response = sender.request_with(&page, &request, barrier.take()).await;
-        let mut next = None;
+        let mut location = None;
         if let Ok((status, headers, _)) = &response {
             let new_cookies = headers.get_all(SET_COOKIE).iter();
             new_cookies
                 .filter_map(|cookie| cookie.to_str().ok())
                 .for_each(|cookie| cookies.set(cookie));
-            let location = headers
-                .get(LOCATION)
-                .filter(|_| status.is_redirection() && redirects < MAX_REDIRECTS);
-            next = location.and_then(|location| own_path(application, location.to_str().ok()?));
+            let given = headers.get(LOCATION).filter(|_| status.is_redirection());
+            location = given.and_then(|url| url.to_str().ok()).map(str::to_owned);
         }
+        let followed = location.as_ref().filter(|_| redirects < MAX_REDIRECTS);
+        let next = followed.and_then(|url| own_path(application, &path, url));
         let Some(next) = next else {
             let mut end = end_of(response);
             // The return page has done its part if it sends the buyer on, even to a page that only a browser can show.
             if redirects > 0 && matches!(end.status, Some(400..500)) {
                 end.kind = EndKind::Success;
             }
-            return (end, path);
+            return (end, location.unwrap_or(path));
         };
         (path, redirects) = (next, redirects + 1);
     }
@@ -130,13 +129,18 @@ mod tests {
             "http://127.0.0.1:3000/thanks?a=1#top",
             "http://localhost:3000/thanks?a=1",
             "/thanks?a=1",
+            "../thanks?a=1",
         ] {
-            assert_eq!(own_path(&application, url).as_deref(), Some("/thanks?a=1"), "{url}");
+            assert_eq!(
+                own_path(&application, "/billing/return", url).as_deref(),
+                Some("/thanks?a=1"),
+                "{url}"
+            );
         }
         let others = "https://shop.example/thanks http://localhost:5173/thanks https://localhost:3000/thanks //shop.example/thanks \
                       http://localhost:3000@shop.example/ shop://thanks";
         for url in others.split_whitespace() {
-            assert_eq!(own_path(&application, url), None, "{url}");
+            assert_eq!(own_path(&application, "/billing/return", url), None, "{url}");
         }
     }
 }

@@ -16,13 +16,13 @@ use crate::drill::tests::{outcome, run};
 use crate::drill::verdict::Baseline;
 use crate::drill::verdict::data::DataBaseline;
 
-const NOW: i64 = 1_800_000_000;
-const DAY: i64 = 86_400;
-const QUIET: Duration = Duration::from_secs(6);
+pub(super) const NOW: i64 = 1_800_000_000;
+pub(super) const DAY: i64 = 86_400;
+pub(super) const QUIET: Duration = Duration::from_secs(6);
 
 /// The rows of each table. A column `id` is the primary key.
 #[derive(Clone, Debug, Default)]
-struct Tables(BTreeMap<String, Vec<Value>>);
+pub(super) struct Tables(pub(super) BTreeMap<String, Vec<Value>>);
 
 /// What a handler knows: the job's number, the number of the delivery from 0, and a number that is new in each job.
 #[derive(Clone, Copy, Debug)]
@@ -33,22 +33,22 @@ struct Event<'e> {
 }
 
 impl Tables {
-    fn insert(&mut self, table: &str, row: Value) {
+    pub(super) fn insert(&mut self, table: &str, row: Value) {
         self.0.entry(table.to_owned()).or_default().push(row);
     }
 
     /// Returns the latest row, which is the job's own.
-    fn last(&mut self, table: &str) -> &mut Value {
+    pub(super) fn last(&mut self, table: &str) -> &mut Value {
         self.0.get_mut(table).unwrap().last_mut().unwrap()
     }
 
-    fn add(&mut self, table: &str, column: &str, amount: i64) {
+    pub(super) fn add(&mut self, table: &str, column: &str, amount: i64) {
         let value = &mut self.last(table)[column];
         *value = (value.as_i64().unwrap_or_default() + amount).into();
     }
 
     /// Does something, and returns what a snapshot would show of it.
-    fn changed(&mut self, work: impl FnOnce(&mut Self)) -> Vec<TableChange> {
+    pub(super) fn changed(&mut self, work: impl FnOnce(&mut Self)) -> Vec<TableChange> {
         let mut before = self.clone();
         work(self);
         let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);

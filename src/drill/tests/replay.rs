@@ -164,7 +164,7 @@ pub(crate) fn describe(report: &Value) -> String {
 fn each_labelled_program_gets_its_verdict_and_its_report() {
     let mut programs = names_in("tests/drill/verdicts/programs", ".py");
     programs.retain(|name| name != "shop");
-    programs.extend(["insert_retried", "guard_in_memory"].map(str::to_owned));
+    programs.extend(["insert_retried", "guard_in_memory", "two_welcomes"].map(str::to_owned));
     programs.sort();
     let mut all = String::new();
     for name in programs {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::baseline::{Baseline, Expected};
 use super::data::DataBaseline;
 use super::doubt::Doubt;
-use super::state::{Effect, KEY_FIELD};
+use super::state::Effect;
 use super::unmodelled::update_without_match;
 use super::{Judgement, Loss};
 use crate::drill::assumption::is_excused;
@@ -114,25 +114,27 @@ pub(crate) fn judge_baseline(baseline: &Baseline, others: &[&Run]) -> Judgement 
 /// Returns whether two messages or payments say the same, apart from their keys, ids and numbers. Each trigger has ids of its own.
 fn differ_only_in_ids(one: &Expected, other: &Expected) -> bool {
     let [own, theirs] = [&one.effect, &other.effect];
-    let [own_title, their_title] = [own, theirs].map(|effect| effect.change.title.as_deref().unwrap_or_default());
-    let has_same_title = match own.change.category {
+    let [own_fields, their_fields] =
+        [own, theirs].map(|effect| effect.change.fields.as_ref().unwrap_or(&effect.request.summary.fields));
+    let is_same_work = match own.change.category {
         // The title of a payment is its amount.
-        Category::Money => own_title == their_title,
-        Category::Message => words_without_ids(own_title) == words_without_ids(their_title),
+        Category::Money => own.change.title == theirs.change.title,
+        Category::Message => {
+            let [first, second] =
+                [own, theirs].map(|effect| words_without_ids(effect.change.title.as_deref().unwrap_or_default()));
+            first == second
+        }
         _ => false,
     };
-    let fits = |pattern: &Expected, effect: &Effect| {
-        pattern
-            .pattern
-            .without(KEY_FIELD)
-            .without_numbers()
-            .score(&effect.signature)
-            .fits()
+    // A field whose words differ from run to run, such as one with a random token, says nothing.
+    let mut steady =
+        (own_fields.keys().chain(their_fields.keys())).filter(|name| one.pattern.has(name) || other.pattern.has(name));
+    let has_same_words = |name: &String| {
+        let [first, second] =
+            [own_fields, their_fields].map(|fields| fields.get(name).map(|text| words_without_ids(text)));
+        first == second
     };
-    has_same_title
-        && (&own.class, &own.target) == (&theirs.class, &theirs.target)
-        && fits(one, theirs)
-        && fits(other, own)
+    is_same_work && (&own.class, &own.target) == (&theirs.class, &theirs.target) && steady.all(has_same_words)
 }
 
 /// Returns the words of a text that have no digit. An id's prefix is a part of the id.

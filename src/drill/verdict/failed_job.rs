@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::baseline::Baseline;
 use super::compare::Comparison;
 use crate::drill::assumption::{Assumed, is_assumed};
-use crate::drill::observed::{Note, Request, Run, TryReason};
+use crate::drill::observed::{Note, Request, Run, TriggerKind, TryReason};
 use crate::drill::scenario::Injection;
 use crate::ledger::Outcome;
 use crate::ledger::summary::Category;
@@ -60,6 +60,7 @@ pub(crate) fn sequel(baseline: &Baseline, run: &Run, comparison: &Comparison) ->
     let endpoint = &baseline.calls[call].request.summary.endpoint;
     let is_seen = (has_returned_to(baseline, run, call, comparison) && !has_failed_again)
         || is_harmless
+        || has_retried_webhook(run)
         || run.has(Note::SweeperAlerted)
         || is_assumed(&baseline.assumptions, Assumed::NotRetried, endpoint);
     let has_alerted = comparison
@@ -73,6 +74,21 @@ pub(crate) fn sequel(baseline: &Baseline, run: &Run, comparison: &Comparison) ->
         Backlog::Sweeper if run.has(Note::PromptSweeper) => Sequel::PassedOver,
         _ => Sequel::Unknown,
     }
+}
+
+/// Returns whether the failure made a mock's webhook fail, and its retry has succeeded. That webhook was the queue.
+fn has_retried_webhook(run: &Run) -> bool {
+    let mut retries = run
+        .tries
+        .iter()
+        .filter(|one| one.reason == TryReason::AfterError && one.error().is_none());
+    let failed = run.failed().first().copied().unwrap_or(u64::MAX);
+    retries.any(|one| {
+        one.after >= failed
+            && one
+                .trigger
+                .is_some_and(|index| run.triggers[index].kind == TriggerKind::Webhook)
+    })
 }
 
 /// Returns whether the last thing that a job did was a retry that failed, too.

@@ -47,7 +47,7 @@ pub(crate) use self::signature::{RUN, Signature, masked, without_run};
 pub(crate) use self::state::{Effect, KEY_FIELD};
 pub(crate) use self::unmodelled::{OpenCalls, UnmodelledCall};
 use super::observed::{Note, Request, Run, TryReason};
-use super::scenario::{Injection, Order, Place};
+use super::scenario::{Injection, Place};
 use crate::ledger::Outcome;
 use crate::ledger::summary::{Action, Category};
 
@@ -159,7 +159,7 @@ impl Judgement {
                 // After a decline or a rejected recipient, it is right to give up.
                 0 if is_refused => {}
                 // It is right to skip an event that is out of date.
-                0 if run.history.order() == Some(Order::OldEventLate) => {}
+                0 if run.history.delayed_stage().is_some() => {}
                 0 if !judgement.missing.contains(&call) => judgement.missing.push(call),
                 0 | 1 => {}
                 _ => judgement.add_repeat(Some(call), found, count),

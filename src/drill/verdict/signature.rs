@@ -118,18 +118,8 @@ impl Signature {
         Self(self.0.iter().filter(|(name, _)| name != field).cloned().collect())
     }
 
-    /// Returns it as a pattern in which any id or number may vary.
-    pub(crate) fn without_numbers(&self) -> Self {
-        let loose = |(name, value): &(String, FieldValue)| {
-            (
-                name.clone(),
-                FieldValue {
-                    exact: None,
-                    ..value.clone()
-                },
-            )
-        };
-        Self(self.0.iter().map(loose).collect())
+    pub(crate) fn has(&self, field: &str) -> bool {
+        self.get(field).is_some()
     }
 
     /// Returns how well something fits this pattern.

@@ -22,6 +22,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 PROGRAMS = HERE.parent / "verdicts/programs"
 SQL_PROGRAM = HERE / "insert_retried.py"
 APP_PROGRAM = HERE / "guard_in_memory.py"
+CHECKOUT_PROGRAM = HERE / "two_welcomes.py"
+CHECKOUT_SCENARIOS = "reversed together old-event-again old-event-late renewal-late no-return no-webhook second-event webhook-again".split()
 PROGRAMS_AT_ONCE = 3
 # A workflow that has no recording yet gets these scenarios. One that has a recording keeps its own.
 NEW_SCENARIOS = ["no-answer", "redelivered-later"]
@@ -59,6 +61,11 @@ def record_program(recorder, program):
             database.touch()
             target = [f"http://127.0.0.1:{port}/{{run}}", "--app", shlex.join([*command, str(port)])]
             target += ["--database", f"sqlite:{database}", "--only", "redelivered-later", "--only", "restarted"]
+        if program == CHECKOUT_PROGRAM:
+            port = str(free_port())
+            target = [f"http://127.0.0.1:{port}/webhook", "--stripe-checkout", "--app", shlex.join([*command, port])]
+            target += ["--setup", shlex.join([*command, port, "{run}"]), "--quiet=1s"]
+            target += [f"--only={scenario}" for scenario in CHECKOUT_SCENARIOS]
         jobs = {str(output): [*server, *target]}
         subprocess.run(recorder, env=os.environ | env | {"RECORD_JOBS": json.dumps(jobs)}, check=True)
         save(f"programs/{program.stem}", json.loads(output.read_text()))
@@ -87,7 +94,7 @@ def record_workflows(recorder, binary, installed, files):
 
 def main():
     binary, installed, *names = sys.argv[1:]
-    paths = [*sorted(PROGRAMS.glob("*.py")), SQL_PROGRAM, APP_PROGRAM]
+    paths = [*sorted(PROGRAMS.glob("*.py")), SQL_PROGRAM, APP_PROGRAM, CHECKOUT_PROGRAM]
     programs = {program.stem: program for program in paths if program.stem != "shop"}
     workflows = {file.removesuffix(".json"): file for file in verdicts.TRUTH}
     known = [*programs, *workflows]

@@ -3,7 +3,7 @@
 use crate::drill::acceptance::slug;
 use crate::drill::findings::cause::{Cause, reception, sender};
 use crate::drill::outcome::{DrillOutcome, MAX_SINGLE_CALLS};
-use crate::drill::scenario::{Order, Redelivery};
+use crate::drill::scenario::Redelivery;
 use crate::drill::verdict::{Baseline, Duplicate, Effect, ScenarioResult, masked};
 use crate::drill::wording::distinct;
 use crate::ledger::summary::{Category, Transport};
@@ -30,9 +30,7 @@ fn part(cause: Cause, result: &ScenarioResult) -> &'static str {
     match cause {
         Cause::Retry => "retry",
         Cause::Unguarded if matches!(redelivery, Redelivery::Concurrent | Redelivery::WhileHeld) => "concurrent-run",
-        Cause::Unguarded if matches!(run.history.order(), Some(Order::OldEventsAgain | Order::OldEventLate)) => {
-            "old-event"
-        }
+        Cause::Unguarded if run.history.has_old_events() => "old-event",
         Cause::Unguarded if run.history.order().is_some() => "other-order",
         Cause::Unguarded if run.failed().is_empty() && run.killed_after.is_none() => "repeated-event",
         Cause::Unguarded => "job-retry",

@@ -120,12 +120,8 @@ impl<'s> Execution<'s> {
 
     /// Sends an event again while a call is held. Of several triggers, that is the one which makes the call in the baseline.
     pub(super) fn start_while_held(&mut self, job: usize) {
-        let held = self.run.history.faults().find_map(|fault| match fault.place {
-            Place::Call(call) => self.baseline.run.trigger_of(self.baseline.calls[call].request.id),
-            _ => None,
-        });
         let latest = self.run.tries.iter().rev().find_map(|one| one.trigger);
-        match held.filter(|index| *index < self.run.triggers.len()).or(latest) {
+        match self.faulted_trigger().or(latest) {
             Some(index) if self.run.has_several_triggers() => self.start_trigger(TryReason::WhileHeld, index, None),
             _ => self.start(TryReason::WhileHeld, job),
         };

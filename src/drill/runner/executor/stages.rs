@@ -133,19 +133,36 @@ impl<'s> Execution<'s> {
             let is_request =
                 |index: &&usize| self.target_of(&self.run.triggers[**index]).traits().kind == TargetKind::Url;
             let requests = triggers.iter().filter(is_request).count();
+            // Behind a queue, the job of this trigger meets the fault later. The next trigger must not get in between.
+            let awaits_fault =
+                self.baseline.is_async && self.faulted_trigger().is_some_and(|index| triggers == [index]);
             let barrier = (requests > 1).then(|| Arc::new(Barrier::new(requests)));
             for (place, index) in triggers.into_iter().enumerate() {
                 let started = self.start_trigger(reason, index, barrier.clone());
                 (started.is_simultaneous, started.delay) = (place > 0, delay.take());
             }
-            self.settle_after(Some(self.pace.trigger_pause)).await?;
+            self.settle_after((!awaits_fault).then_some(self.pace.trigger_pause))
+                .await?;
             self.wait_for_killed_worker(last_kill).await?;
             // A queue's job may still be in the middle of its retries.
-            if !self.baseline.is_async {
+            if !self.baseline.is_async || awaits_fault {
                 self.faults.end_outages();
             }
         }
         self.settle_after(self.pause_after_stage()).await
+    }
+
+    /// Returns the trigger whose call or read is to meet a fault, as the baseline shows it.
+    pub(super) fn faulted_trigger(&self) -> Option<usize> {
+        let request = self.run.history.faults().find_map(|fault| match fault.place {
+            Place::Call(call) => Some(&self.baseline.calls[call].request),
+            Place::Read(read) => Some(&self.baseline.reads[read].request),
+            Place::EveryCall | Place::Recovery => None,
+        });
+        self.baseline
+            .run
+            .trigger_of(request?.id)
+            .filter(|index| *index < self.run.triggers.len())
     }
 
     /// Returns how long nothing must come at the end of a stage. None if that depends on the work that is still expected.

@@ -66,9 +66,12 @@ impl Execution<'_> {
             return Ok(());
         }
         for _ in 0..RETRIES {
-            // An endpoint that fails even without a fault is no part of the drill.
-            let is_due =
-                |one: &WebhookDelivery| !one.has_succeeded() && self.baseline.run.has_accepted_webhook(&one.event_type);
+            let is_due = |one: &WebhookDelivery| {
+                // An endpoint that is down, or that turns an event away even without a fault, has no part in the job.
+                let status = one.end.as_ref().and_then(|end| end.status);
+                let may_act = status.is_some_and(|status| status >= 500 || !self.baseline.is_known());
+                !one.has_succeeded() && (may_act || self.baseline.run.has_accepted_webhook(&one.event_type))
+            };
             for delivery in self.latest_deliveries(is_due) {
                 self.resend(&delivery, TryReason::AfterError).await?;
             }
@@ -78,7 +81,9 @@ impl Execution<'_> {
 
     pub(super) async fn resend_webhooks(&mut self) -> Result<(), Interruption> {
         for delivery in self.latest_deliveries(WebhookDelivery::has_succeeded) {
-            if self.trigger_for(&delivery.event_id).is_none() {
+            // Those of an earlier stage have come again then.
+            let earlier = self.trigger_for(&delivery.event_id);
+            if earlier.is_none_or(|index| self.run.triggers[index].stage == self.run.last_stage()) {
                 self.resend(&delivery, TryReason::AfterSuccess).await?;
             }
         }

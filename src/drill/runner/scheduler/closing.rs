@@ -52,9 +52,9 @@ impl Scheduler<'_> {
         Ok(())
     }
 
-    /// Returns whether a call can come after its run. An application that only writes to its database makes none at all.
+    /// Returns whether a call can come after its run. An application that only writes to its database makes none that counts.
     pub(super) fn may_call_late(&self, baseline: &Baseline) -> bool {
-        self.session.may_call_late() && !baseline.run.requests.is_empty()
+        self.session.may_call_late() && !baseline.calls.is_empty()
     }
 
     async fn wait_until_quiet(&self) {

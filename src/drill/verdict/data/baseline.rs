@@ -35,6 +35,8 @@ pub(crate) enum DataDoubt {
     AlsoIdle(Field),
     /// A redelivery moves this number again, by another amount. No two jobs move it equally either.
     MovesAgain(Field),
+    /// Two triggers each add a row with the same amount to this table, but with other texts.
+    SameAmountTwice(Field),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -232,6 +234,11 @@ impl DataBaseline {
         )
     }
 
+    pub(super) fn is_changed_by_last_stage(&self, field: &Field, measure: Measure) -> bool {
+        (self.earlier.last())
+            .is_some_and(|before| before.totals_of(field, measure).first() != self.totals_of(field, measure).first())
+    }
+
     fn varies(&self, field: &Field, measure: Measure) -> bool {
         let all = self.totals_of(field, measure);
         all.iter().any(|total| !total.equals(&all[0], measure))
@@ -322,6 +329,7 @@ impl DataBaseline {
             });
         let is_expected = !has_calls || !self.named.is_empty() || self.tables.iter().any(|table| table == STATE_TABLE);
         let is_idle = self.compared().is_empty() || (self.has_setup && self.only_records_event());
+        let unclear = unclear.or_else(|| self.same_amount_twice().map(DataDoubt::SameAmountTwice));
         unclear.or((is_expected && is_idle).then_some(DataDoubt::NothingToCompare))
     }
 

@@ -109,7 +109,13 @@ impl Reader<'_> {
     /// Compares the rows of the table, or the items of a list at a path. Those that both sides have are gone already.
     fn lists(&mut self, path: &str, old: &[Json], new: &[Json], primary_key: &[String], is_in_new_item: bool) {
         self.result.clear();
-        self.push(path, Measure::Count, new.len() as f64 - old.len() as f64, "", false);
+        self.push(
+            path,
+            Measure::Count,
+            new.len() as f64 - old.len() as f64,
+            "",
+            is_in_new_item,
+        );
         let items = if path.is_empty() {
             String::new()
         } else {

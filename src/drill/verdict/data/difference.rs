@@ -1,7 +1,7 @@
 //! One difference between a run's data and the baseline's, and what it means.
 
 use super::change::{Field, Measure, NOW, STAMP_SECONDS};
-use super::value::HOUR;
+use super::value::{HOUR, ID};
 use super::{DataBaseline, Total};
 use crate::drill::acceptance::Occurrence;
 use crate::drill::observed::{Run, TryReason};
@@ -48,6 +48,25 @@ impl Difference {
         }
     }
 
+    /// Returns whether it is about a text, a flag or whether rows exist, and not about an amount or a date.
+    pub(super) fn is_about_state(&self) -> bool {
+        let is_flag = |total: &Total| total.rise + total.fall <= 1.0;
+        match self.measure {
+            Measure::Value => true,
+            Measure::Count => self.found.rise > self.baseline.rise && self.baseline.rise == 0.0,
+            Measure::Number => is_flag(&self.baseline) && is_flag(&self.found),
+            Measure::Time | Measure::Shift => false,
+        }
+    }
+
+    fn differs_only_in_ids(&self) -> bool {
+        let sides = [(&self.baseline, &self.found), (&self.found, &self.baseline)];
+        sides.into_iter().all(|(own, other)| {
+            let values: Vec<_> = own.values_beyond(other).collect();
+            !values.is_empty() && values.iter().all(|value| value.contains(ID))
+        })
+    }
+
     /// Returns it with its verdict, unless it is no difference or a harmless one.
     pub(super) fn judged(mut self, baseline: &DataBaseline, run: &Run) -> Option<Self> {
         let (usual, measure) = (&self.baseline, self.measure);
@@ -70,6 +89,8 @@ impl Difference {
             _ if self.found.equals(usual, measure) => return None,
             // Which events are recorded depends on which come, and when.
             _ if is_marker && has_other_events => return None,
+            // One payment has several ids, and the trigger that comes first chooses which is kept.
+            _ if order.is_some() && self.differs_only_in_ids() => return None,
             // After a decline or a rejected recipient, it is right to record a second try.
             Some(_) if is_refused && measure == Measure::Count => return None,
             // After a fault, the record of an event may count the attempts. Any other repeat shows whether such a number adds up.

@@ -23,7 +23,7 @@ use self::totals::{Totals, totals};
 use self::value::Context;
 use super::Verdict;
 use crate::drill::observed::{DataChange, Run, TryReason};
-use crate::drill::scenario::Order;
+use crate::drill::scenario::RENEWAL;
 
 /// How a run's data differs from the baseline's.
 #[derive(Clone, Debug, Default)]
@@ -85,7 +85,7 @@ pub(crate) fn has_changed_data(run: &Run) -> bool {
 /// inherit the difference. Only a failure goes before missing work.
 pub(crate) fn compare(baseline: &DataBaseline, run: &Run) -> DataComparison {
     // While an event is held back, nothing is wrong with a difference.
-    let first = if run.history.order() == Some(Order::OldEventLate) {
+    let first = if run.history.delayed_stage().is_some() {
         run.last_stage()
     } else {
         0
@@ -98,6 +98,11 @@ pub(crate) fn compare(baseline: &DataBaseline, run: &Run) -> DataComparison {
         }
         all.doubt = all.doubt.or(one.doubt);
         all.other_tables.extend(one.other_tables);
+    }
+    // A renewal was paid, so its grant and its invoice may rightly come after the cancellation. Only a plan must not come back.
+    if run.history.delayed_stage() == Some(RENEWAL) {
+        (all.differences)
+            .retain(|one| one.is_about_state() && baseline.is_changed_by_last_stage(&one.field, one.measure));
     }
     all
 }

@@ -33,13 +33,24 @@ struct Delivery {
     edits: Vec<Edit>,
 }
 
-/// A change that two deliveries each make.
+/// A field that two deliveries each add to.
 struct Repeat {
     stage: usize,
     triggers: [usize; 2],
     key: (Field, Measure),
+    likeness: Likeness,
     once: Total,
     in_stage: Total,
+}
+
+/// How alike two changes are, the most alike first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Likeness {
+    Same,
+    /// Rows with the same amount and other texts.
+    SameAmount,
+    /// Other amounts, or other rows about the same buyer.
+    SamePlace,
 }
 
 /// The steady values of a new row, by column.
@@ -49,8 +60,7 @@ impl DataBaseline {
     /// Returns the triggers that move a number as a later one does. A run without each shows whether both moves count.
     pub(crate) fn suspected_triggers(&self) -> BTreeSet<usize> {
         let moves = self
-            .repeats()
-            .into_iter()
+            .repeats(Likeness::Same)
             .filter(|repeat| repeat.key.1 != Measure::Count);
         moves.map(|repeat| repeat.triggers[0]).collect()
     }
@@ -61,61 +71,85 @@ impl DataBaseline {
         }
     }
 
-    /// Returns the fields that two triggers each change.
+    /// Returns the fields to which two triggers each make the same change.
     pub(crate) fn changed_by_two_triggers(&self) -> Vec<Difference> {
         let mut differences: Vec<Difference> = Vec::new();
-        for Repeat {
-            stage,
-            triggers,
-            key,
-            once,
-            in_stage,
-        } in self.repeats()
-        {
+        for repeat in self.repeats(Likeness::Same) {
+            let (field, measure) = &repeat.key;
             // The second trigger may set what the first has begun, as when it copies a total.
-            let without = self
-                .triggers
-                .without
-                .get(&triggers[0])
-                .and_then(|totals| totals.get(&key));
-            let adds_up = key.1 == Measure::Count || !without.is_some_and(|without| without.equals(&in_stage, key.1));
-            if adds_up && differences.iter().all(|known| known.field != key.0) {
-                let names = (self.triggers.stepwise.as_ref()).map(|run| triggers.map(|at| run.triggers[at].phrase()));
+            let without = (self.triggers.without.get(&repeat.triggers[0])).and_then(|totals| totals.get(&repeat.key));
+            let adds_up = *measure == Measure::Count
+                || !without.is_some_and(|without| without.equals(&repeat.in_stage, *measure));
+            // A state that is stored as a number goes up in steps of one, and each step needs the one before.
+            let has_waited = without.is_none() && self.triggers.without.contains_key(&repeat.triggers[0]);
+            let is_state = *measure == Measure::Number && has_waited && repeat.once.rise + repeat.once.fall <= 1.0;
+            if adds_up && !is_state && differences.iter().all(|known| known.field != *field) {
                 differences.push(Difference {
-                    stage,
-                    triggers: names,
-                    ..Difference::new(&key.0, key.1, once, in_stage)
+                    stage: repeat.stage,
+                    triggers: self.phrases(repeat.triggers),
+                    ..Difference::new(field, *measure, repeat.once, repeat.in_stage)
                 });
             }
         }
         differences
     }
 
-    fn repeats(&self) -> Vec<Repeat> {
-        let Some(run) = &self.triggers.stepwise else {
-            return Vec::new();
-        };
-        let mut repeats = Vec::new();
-        for (stage, baseline) in self.stages().enumerate() {
-            let (deliveries, in_stage) = (baseline.deliveries(run, stage), stage_totals(run, stage));
-            for (at, second) in deliveries.iter().enumerate() {
-                for first in &deliveries[..at] {
-                    for (key, once) in same_moves(first, second)
-                        .into_iter()
-                        .chain(baseline.same_rows(first, second))
-                    {
-                        let in_stage = in_stage.get(&key).cloned().unwrap_or_default();
-                        // A trigger in between may have taken the first change back.
-                        if in_stage.excess(&once, key.1).is_some_and(|factor| factor > 1.5) {
-                            repeats.push(Repeat {
-                                stage,
-                                triggers: [first.trigger, second.trigger],
-                                key,
-                                once,
-                                in_stage,
-                            });
-                        }
-                    }
+    pub(super) fn same_amount_twice(&self) -> Option<Field> {
+        self.repeats(Likeness::SameAmount).next().map(|repeat| repeat.key.0)
+    }
+
+    /// Returns the fields to which two triggers add different things, each with those triggers. That may be one grant in two forms.
+    pub(crate) fn shared_by_two_triggers(&self) -> BTreeMap<Field, [String; 2]> {
+        let (mut shared, reported) = (BTreeMap::new(), self.changed_by_two_triggers());
+        for repeat in self
+            .repeats(Likeness::SamePlace)
+            .filter(|repeat| reported.iter().all(|one| one.field != repeat.key.0))
+        {
+            if let Some(phrases) = self.phrases(repeat.triggers) {
+                shared.entry(repeat.key.0).or_insert(phrases);
+            }
+        }
+        shared
+    }
+
+    fn phrases(&self, triggers: [usize; 2]) -> Option<[String; 2]> {
+        let run = self.triggers.stepwise.as_ref()?;
+        Some(triggers.map(|index| run.triggers[index].phrase()))
+    }
+
+    fn repeats(&self, wanted: Likeness) -> impl Iterator<Item = Repeat> {
+        let stages = self
+            .triggers
+            .stepwise
+            .iter()
+            .flat_map(|run| self.stages().enumerate().map(move |stage| (run, stage)));
+        let all = stages.flat_map(|(run, (stage, baseline))| baseline.repeats_in_stage(run, stage));
+        all.filter(move |repeat| repeat.likeness == wanted)
+    }
+
+    fn repeats_in_stage(&self, run: &Run, stage: usize) -> Vec<Repeat> {
+        let (deliveries, totals_of_stage, mut repeats) =
+            (self.deliveries(run, stage), stage_totals(run, stage), Vec::new());
+        for (at, first) in deliveries.iter().enumerate() {
+            for (key, once) in totals(&first.edits) {
+                let in_stage = totals_of_stage.get(&key).cloned().unwrap_or_default();
+                // Another trigger may have taken the first change back.
+                let later = deliveries[at + 1..]
+                    .iter()
+                    .filter(|_| in_stage.excess(&once, key.1).is_some());
+                for second in later {
+                    let likeness = match key.1 {
+                        Measure::Count => self.likeness_of_rows([first, second], &key.0),
+                        _ => self.likeness_of_moves(&key, &once, second),
+                    };
+                    repeats.extend(likeness.map(|likeness| Repeat {
+                        stage,
+                        triggers: [first.trigger, second.trigger],
+                        key: key.clone(),
+                        likeness,
+                        once: once.clone(),
+                        in_stage: in_stage.clone(),
+                    }));
                 }
             }
         }
@@ -142,16 +176,42 @@ impl DataBaseline {
         deliveries.filter(|delivery| !delivery.edits.is_empty()).collect()
     }
 
-    /// Returns the tables and lists to which both deliveries add the same row, each with what the first has added.
-    fn same_rows(&self, first: &Delivery, second: &Delivery) -> Vec<((Field, Measure), Total)> {
-        let mut counts = totals(&first.edits);
-        counts.retain(|(whole, measure), total| {
-            let [own, others] = [first, second].map(|delivery| self.new_rows(delivery, whole));
-            *measure == Measure::Count
-                && total.rise > 0.0
-                && own.iter().any(|row| others.iter().any(|other| is_same_row(row, other)))
+    /// Compares the move of a number or a date with what a second delivery does to it, in a row that exists already.
+    fn likeness_of_moves(
+        &self,
+        key @ (field, measure): &(Field, Measure),
+        once: &Total,
+        second: &Delivery,
+    ) -> Option<Likeness> {
+        let in_place: Vec<_> = (second.edits.iter())
+            .filter(|edit| !edit.is_new && edit.field == *field)
+            .cloned()
+            .collect();
+        let again = totals(&in_place)
+            .remove(key)
+            .filter(|_| matches!(measure, Measure::Number | Measure::Time))?;
+        let is_grant = once.rise > 1.0 && again.rise > 1.0 && self.ignores(field, *measure).is_none();
+        match again.equals(once, *measure) {
+            true => Some(Likeness::Same),
+            false => (is_grant && *measure == Measure::Number).then_some(Likeness::SamePlace),
+        }
+    }
+
+    /// Compares the rows that two deliveries add to a table, or the items that they add to a list of an existing row.
+    fn likeness_of_rows(&self, deliveries: [&Delivery; 2], whole: &Field) -> Option<Likeness> {
+        let [own, others] = deliveries.map(|delivery| {
+            let mut counts =
+                (delivery.edits.iter()).filter(|edit| edit.field == *whole && edit.measure == Measure::Count);
+            let has_grown = counts.any(|edit| !edit.is_new && edit.amount > 0.0);
+            if has_grown {
+                self.new_rows(delivery, whole)
+            } else {
+                Vec::new()
+            }
         });
-        counts.into_iter().collect()
+        own.iter()
+            .flat_map(|row| others.iter().filter_map(|other| likeness(row, other)))
+            .min()
     }
 
     /// Returns the rows that a delivery has added to a table or a list, without their times and what differs from job to job.
@@ -175,31 +235,26 @@ fn stage_totals(run: &Run, stage: usize) -> Totals {
     totals(&edits_of_tries(run, tries))
 }
 
-/// Returns the numbers and dates that both deliveries move equally, the second in a row that exists already.
-fn same_moves(first: &Delivery, second: &Delivery) -> Totals {
-    let in_place: Vec<_> = second.edits.iter().filter(|edit| !edit.is_new).cloned().collect();
-    let (mut moves, again) = (totals(&first.edits), totals(&in_place));
-    moves.retain(|key @ (_, measure), total| {
-        matches!(measure, Measure::Number | Measure::Time)
-            && again.get(key).is_some_and(|again| again.equals(total, *measure))
-    });
-    moves
-}
-
-/// Returns whether two new rows record the same thing. One payment has several ids, so those count only if nothing else says what a row is.
-fn is_same_row(one: &[&Edit], other: &[&Edit]) -> bool {
-    let has_amount = one.iter().any(|edit| edit.is_amount());
-    let names_event = |text: &str| text.contains(EVENT);
-    // A record of a handled event is what a guard looks like.
-    if !has_amount && one.iter().chain(other).any(|edit| names_event(&edit.value)) {
-        return false;
-    }
+/// Compares two new rows. One payment has several ids, so those tell rows apart only if nothing else says what a row is about.
+fn likeness(one: &[&Edit], other: &[&Edit]) -> Option<Likeness> {
+    let [amounts, other_amounts] =
+        [one, other].map(|row| values(&Vec::from_iter(row.iter().copied().filter(|edit| edit.is_amount()))));
     let [own, theirs] = [one, other].map(values);
-    let names_buyer = own
+    // A copy of an event names the buyer too, but only inside its JSON.
+    let mut common = own
         .intersection(&theirs)
-        .any(|(_, value, _)| [ID, RUN, SETUP].iter().any(|mark| value.contains(mark)));
-    let mut differing = own.symmetric_difference(&theirs);
-    differing.all(|(_, value, _)| (has_amount || names_buyer) && (value.contains(ID) || names_event(value)))
+        .filter(|(column, ..)| !column.contains('.') || column.contains("[]"));
+    let names_buyer =
+        common.any(|(_, value, _)| [ID, RUN, SETUP].iter().any(|mark| value.contains(mark)) && !value.contains(EVENT));
+    // A record of a handled event is what a guard looks like.
+    let is_guard = amounts.is_empty() && one.iter().chain(other).any(|edit| edit.value.contains(EVENT));
+    let may_differ =
+        |value: &str| (!amounts.is_empty() || names_buyer) && (value.contains(ID) || value.contains(EVENT));
+    match own.symmetric_difference(&theirs).all(|(_, value, _)| may_differ(value)) {
+        true if !is_guard => Some(Likeness::Same),
+        false if !amounts.is_empty() && amounts == other_amounts => Some(Likeness::SameAmount),
+        _ => (names_buyer || !amounts.is_empty()).then_some(Likeness::SamePlace),
+    }
 }
 
 fn values<'e>(row: &[&'e Edit]) -> RowValues<'e> {
