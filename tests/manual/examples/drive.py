@@ -27,6 +27,7 @@ FEW = {
     "checkout": "2:no-answer",
     "webhook": "",
     "credits": "",
+    "subscription": "old-event-late",
 }
 OWN_NETWORK = ROOT / "tests/harness/own-network"
 ISOLATED = [OWN_NETWORK] if subprocess.run([OWN_NETWORK, "true"]).returncode == 0 else []

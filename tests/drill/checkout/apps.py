@@ -1,0 +1,184 @@
+"""Small shops, each with a flawed and a safe variant, or with a record of what the drill has sent."""
+
+import json
+from functools import partial
+
+from shop import Shop, at_most_once, claim, mail, serve, sql, stripe, transaction, user_of
+
+COMPLETED = "checkout.session.completed"
+MARKUP = "<script>alert(1)</script>"
+
+
+def grant_once(name, user):
+    with transaction() as run:
+        if claim(name, run):
+            run("UPDATE users SET credits = credits + 60 WHERE id = ?", user)
+
+
+def note(*values):
+    """Writes a line for the test, outside the database that the drill compares."""
+    with open("notes.jsonl", "a") as file:
+        file.write(json.dumps(values) + "\n")
+
+
+class TwoGrants(Shop):
+    """Two types of event grant the credits. Only `by_payment` has one claim for both."""
+
+    def webhook(self, event, item):
+        note(event["type"])
+        if event["type"] in (COMPLETED, "payment_intent.succeeded"):
+            payment = item.get("payment_intent") or item["id"]
+            grant_once(payment if self.variant == "by_payment" else event["id"], user_of(item))
+
+
+class OneGrant(Shop):
+    """The variant names what grants the credits: the webhook under the event's id, the return page, or both under one claim."""
+
+    def webhook(self, event, item):
+        if event["type"] == COMPLETED and self.variant != "return_page":
+            grant_once(event["id"] if self.variant == "webhook" else item["id"], user_of(item))
+
+    def returned(self, session_id, headers):
+        if self.variant != "webhook":
+            grant_once(session_id, user_of(stripe(f"checkout/sessions/{session_id}")))
+
+
+class Receipt(OneGrant):
+    """Also sends one receipt."""
+
+    def webhook(self, event, item):
+        super().webhook(event, item)
+        if event["type"] == COMPLETED:
+            at_most_once(f"receipt {item['id']}", partial(mail, item["customer_details"]["email"], "Your receipt"))
+
+
+class Login(Shop):
+    """The return page needs the cookie that /buy has set. A variant that is a URL is the origin of that page."""
+
+    def prepare(self):
+        super().prepare()
+        if self.variant.startswith("http"):
+            self.return_origin = self.variant
+
+    def webhook(self, event, item):
+        if event["type"] == COMPLETED:
+            grant_once(item["id"], user_of(item))
+
+    def returned(self, session_id, headers):
+        cookie = headers.get("Cookie")
+        note(cookie)
+        return 200 if cookie else 401
+
+
+class Plan(Shop):
+    """Keeps a subscription's status: as any event `copies` it, as `new_events` have it, or as Stripe has it when it `fetches`."""
+
+    mode = "subscription"
+
+    def webhook(self, event, item):
+        if event["type"].startswith("customer.subscription."):
+            with transaction() as run:
+                if self.variant == "fetches":
+                    item = stripe(f"subscriptions/{item['id']}")
+                if self.variant != "new_events" or claim(event["id"], run):
+                    run("UPDATE users SET status = ? WHERE id = ?", item["status"], user_of(item))
+
+
+class PlanWithCredits(Plan):
+    """Also grants credits once for each invoice."""
+
+    def webhook(self, event, item):
+        super().webhook(event, item)
+        if event["type"] == "invoice.paid":
+            grant_once(item["id"], user_of(item))
+
+
+class Careful(Shop):
+    """Logs every event, welcomes the buyer, and gives credits and a receipt for each month. None of that is a duplicate."""
+
+    mode = "subscription"
+    tables = [*Shop.tables, "processed_events (id text PRIMARY KEY, type text)"]
+
+    def webhook(self, event, item):
+        if event["type"] == COMPLETED:
+            at_most_once(item["id"], partial(mail, item["customer_details"]["email"], "Welcome"))
+        if event["type"] == "invoice.paid":
+            grant_once(f"credits {item['id']}", user_of(item))
+            at_most_once(item["id"], partial(mail, item["customer_email"], "Your receipt"))
+        sql("INSERT OR IGNORE INTO processed_events VALUES (?, ?)", event["id"], event["type"])
+
+
+class OldVersion(Shop):
+    """Uses an API version in which an invoice names its subscription. Another customer has subscribed before the drill."""
+
+    mode, api_version = "subscription", "2024-06-20"
+
+    def prepare(self):
+        super().prepare()
+        customer = stripe("customers", {"source": "tok_visa"})["id"]
+        form = {"currency": "usd", "unit_amount": 500, "recurring[interval]": "month", "product_data[name]": "Basic"}
+        self.other = stripe("subscriptions", {"customer": customer, "items[0][price]": stripe("prices", form)["id"]})["id"]
+
+    def webhook(self, event, item):
+        if event["type"] == "invoice.paid":
+            other = stripe(f"subscriptions/{self.other}")
+            note(event["api_version"], item["subscription"] == self.other, other["latest_invoice"], other["status"])
+            grant_once(item["id"], user_of(item))
+
+
+class TwoDoors(Shop):
+    """/order and /confirm both grant the credits. Only `one_claim` has the same claim for both."""
+
+    def grant(self, door, user):
+        grant_once(user if self.variant == "one_claim" else f"{door} {user}", user)
+
+    def post_order(self, body, headers):
+        self.grant("order", body["order"])
+
+    def post_confirm(self, body, headers):
+        note(list(body), headers.get("X-Door"))
+        self.grant("confirm", *body.values())
+
+
+class OwnWebhook(Shop):
+    """Charges at /order, and grants the credits when the mock's webhook comes. `refuses_first` then fails once for each event."""
+
+    subscribed = ["charge.succeeded"]
+    seen = set()
+
+    def post_order(self, body, headers):
+        stripe("charges", {"amount": 900, "currency": "usd", "source": "tok_visa", "metadata[user]": body["order"]}, body["order"])
+
+    def webhook(self, event, item):
+        if self.variant == "unguarded":
+            sql("UPDATE users SET credits = credits + 60 WHERE id = ?", user_of(item))
+        elif event["id"] in self.seen:
+            grant_once(item["id"], user_of(item))
+        else:
+            self.seen.add(event["id"])
+            return 500
+
+
+class Broken(Shop):
+    """The variant names what always fails."""
+
+    def buy(self, user):
+        if self.variant == "buy":
+            raise LookupError("no price is configured")
+        return super().buy(user)
+
+    def webhook(self, event, item):
+        if event["type"] == COMPLETED:
+            raise LookupError("no such plan")
+
+
+class Markup(Shop):
+    """Writes markup to its database, with credits for every delivery."""
+
+    def webhook(self, event, item):
+        if event["type"] == COMPLETED:
+            sql("UPDATE users SET credits = credits + 60, status = status || ? WHERE id = ?", MARKUP, user_of(item))
+
+
+if __name__ == "__main__":
+    serve(globals())
