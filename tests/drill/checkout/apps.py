@@ -147,7 +147,9 @@ class OwnWebhook(Shop):
     seen = set()
 
     def post_order(self, body, headers):
-        stripe("charges", {"amount": 900, "currency": "usd", "source": "tok_visa", "metadata[user]": body["order"]}, body["order"])
+        stripe(
+            "charges", {"amount": 900, "currency": "usd", "source": "tok_visa", "metadata[user]": body["order"]}, body["order"]
+        )
 
     def webhook(self, event, item):
         if self.variant == "unguarded":

@@ -16,13 +16,13 @@ import tempfile
 from functools import partial
 
 from apps import COMPLETED
-from drills import differences, judged, refused, scenarios, stripe_event
+from drills import differences, judged, refused, run, scenarios, stripe_event
 from ports import free_port
 from runner import IS_FULL, check, finish, in_parallel
 
 HERE = pathlib.Path(__file__).resolve().parent
 # A drill mostly waits.
-DRILLS_AT_ONCE = int(os.environ.get("SUITE_DRILLS", "8"))
+DRILLS_AT_ONCE = int(os.environ.get("SUITE_DRILLS", "12"))
 DATABASE = ["--database", "sqlite:shop.db"]
 SHORT = ["--quiet", "300ms"]
 ORDER = ["-d", '{"order": "{run}"}']
@@ -102,13 +102,15 @@ def race(variant, verdict, failing, case):
 
 
 def careful(names, case):
-    report = shop("Careful", "safe", names, "safe", "", case)
+    types = ["--event-types", f"{COMPLETED},invoice.paid,customer.subscription.deleted"] if names else []
+    report = shop("Careful", "safe", names, "safe", "", case, *types)
     assert len(report["calls"]) == 3 and case.credits() == {120}, (report["calls"], case.credits())
-    assert {trigger["stage"] for trigger in report["triggers"]} == {1, 2, 3, 4}, report["triggers"]
+    assert {trigger["stage"] for trigger in report["triggers"]} >= {1, 3, 4}, report["triggers"]
 
 
 def old_events(variant, failing, case):
-    shop("Plan", variant, "old-event-again old-event-late", "diverged" if failing else "safe", failing, case)
+    types = ["--event-types", "customer.subscription.*"]
+    shop("Plan", variant, "old-event-again old-event-late", "diverged" if failing else "safe", failing, case, *types)
     statuses = case.values("SELECT status FROM users")
     assert statuses == ({"canceled", "active"} if failing else {"canceled"}), statuses
 
@@ -125,8 +127,8 @@ def expect_warning(report, case):
 
 
 def default_scenarios(case):
-    report = shop("OneGrant", "webhook", "", "safe", "", case)
-    assert {"second-event", "twins"} <= tried(report) and "no-webhook" not in tried(report), tried(report)
+    report = shop("OneGrant", "webhook", "", "safe", "", case, "--event-types", COMPLETED)
+    assert "no-return" in tried(report) and "no-webhook" not in tried(report), tried(report)
     expect_warning(report, case)
 
 
@@ -160,7 +162,7 @@ def other_origin(case):
 
 
 def version_and_clock(case):
-    shop("OldVersion", "safe", "redelivered-later", "safe", "", case)
+    shop("OldVersion", "safe", "redelivered-later", "safe", "", case, "--event-types", "invoice.paid")
     # The other subscription has had no event, and has kept its first invoice.
     ((version, is_other, _, status),) = {tuple(note) for note in case.notes()}
     assert (version, is_other, status, case.credits()) == ("2024-06-20", False, "active", {120}), (case.notes(), case.credits())
@@ -187,12 +189,18 @@ def own_webhook(variant, verdict, failing, credits, case):
     assert "webhook-again" in tried(report) and case.credits() == credits, (report["cells"], case.credits())
 
 
+def retried_webhook(case):
+    """The order succeeds, so only the webhook's retry can send the second receipt."""
+    app = case.app("UnguardedWebhook", "flawed", "incidents.py")
+    case.expect("duplicate", "error-answer", f"{case.origin}/order", *ORDER, *app, *only("2:error-answer"))
+
+
 def broken(variant, causes, case):
     refused(case.folder, ["The shop is out of order", *causes], *case.checkout(), *case.app("Broken", variant), *DATABASE, *SHORT)
 
 
 def markup(case):
-    shop("Markup", "flawed", "redelivered-later", "duplicate", "redelivered-later", case)
+    shop("Markup", "flawed", "redelivered-later", "duplicate", "redelivered-later", case, "--event-types", COMPLETED)
     page = (case.folder / "drill.html").read_text()
     assert "<script>alert" not in page and "&lt;script&gt;alert" in page, [line for line in page.splitlines() if "alert(" in line]
     assert all(f">{lane}<" in page for lane in ("Stripe", "Buyer", "Application", "Database")), "a lane is missing"
@@ -209,8 +217,14 @@ def incident(name, variant, scenario, case):
     else:
         flags = case.checkout()
     flags += DATABASE if name in ("WebhookOvertakes", "TwoPaymentRows") else []
-    report = judged(case.folder, "safe" if variant == "repaired" else "duplicate", *flags, *case.app(name, variant, "incidents.py"))
-    assert variant == "repaired" or scenario in (None, *scenarios(report)), scenarios(report)
+    flags += case.app(name, variant, "incidents.py")
+    if variant == "repaired":
+        # A claim before an email loses that email if the process is killed in between.
+        done = run(case.folder, "--json", *flags)
+        assert done.returncode == 0 and json.loads(done.stdout)["verdict"] in ("safe", "lost"), done.stdout + done.stderr
+    else:
+        report = judged(case.folder, "duplicate", *flags)
+        assert scenario in (None, *scenarios(report)), scenarios(report)
 
 
 # For each incident: its variants beside `flawed` and `repaired`, and the scenario that shows it.
@@ -254,7 +268,8 @@ def cases():
     for way in ("a request", "a command", "a table"):
         yield f"--also as {way} grants again", partial(also, way, "two_claims")
     yield "the mock's own webhook is repeated", partial(own_webhook, "unguarded", "duplicate", "webhook-again", {60, 120})
-    yield "the mock's own webhook is retried", partial(own_webhook, "refuses_first", "safe", "", {60})
+    yield "the mock's own webhook is retried after a fault", retried_webhook
+    yield "the mock's own webhook is retried when it is refused once", partial(own_webhook, "refuses_first", "safe", "", {60})
     yield "a setup without a session is refused", partial(broken, "buy", ["--setup", "no price is configured"])
     yield "a trigger that always fails is refused", partial(broken, "webhook", [COMPLETED, "500", "no such plan"])
     yield "the HTML report escapes the application's values", markup

@@ -79,7 +79,7 @@ class TwoReceipts(Incident):
 
 
 class WebhookOvertakes(Incident):
-    """The webhook completes an order while the checkout waits for Stripe. The checkout trusts its stale copy, and reduces the stock again.
+    """The webhook completes an order while the checkout waits for Stripe, and then the checkout reduces the stock again.
 
     After Automattic/woocommerce-payments#8292. The key and the lock against a second checkout are assumed.
     """

@@ -29,6 +29,8 @@ FEW = {
     "credits": "",
     "subscription": "old-event-late",
 }
+# Further flags that shorten an example's drills.
+SHORTER = {"subscription": "--quiet 300ms --event-types 'checkout.session.completed,invoice.paid,customer.subscription.*'"}
 OWN_NETWORK = ROOT / "tests/harness/own-network"
 ISOLATED = [OWN_NETWORK] if subprocess.run([OWN_NETWORK, "true"]).returncode == 0 else []
 
@@ -67,6 +69,7 @@ def example(name):
     paths = [N8N] if name == "n8n" else []
     if not runner.IS_FULL:
         only = " ".join(f"--only {scenario}" for scenario in FEW[name].split())
+        only += " " + SHORTER.get(name, "")
         wrapper = folder / "quick/ackdrop"
         wrapper.parent.mkdir()
         real = shutil.which("ackdrop")
