@@ -95,9 +95,9 @@ def two_receipts(case):
     case.expect("duplicate", "baseline", *case.checkout(), *app, *only("redelivered-later"))
 
 
-def race(variant, verdict, failing, case):
+def race(variant, verdict, failing, flags, case):
     app = case.app("ReturnPageAndWebhook", variant, "incidents.py")
-    report = case.expect(verdict, failing, *case.checkout(), *app, *only("twins together"))
+    report = case.expect(verdict, failing, *case.checkout(), *app, *only("twins together"), *flags)
     assert "together" in tried(report), report["cells"]
 
 
@@ -248,7 +248,7 @@ def cases():
         yield "a whole drill passes one claim for two events", partial(shop, "TwoGrants", "by_payment", "", "safe", "")
         yield "a whole drill passes one claim for the webhook and the page", partial(shop, "OneGrant", "both", "", "safe", "")
         yield "a fetched status survives old events", partial(old_events, "fetches", "")
-        yield "one claim ends the race with the return page", partial(race, "repaired", "safe", "")
+        yield "one claim ends the race with the return page", partial(race, "repaired", "safe", "", DATABASE)
         for way in ("a request", "a command", "a table"):
             yield f"--also as {way} passes with one claim", partial(also, way, "one_claim")
     yield "a welcome, a log of events and a renewal are no duplicates", partial(careful, "redelivered-later")
@@ -256,7 +256,7 @@ def cases():
     yield "only a late event revives a plan if events are claimed", partial(old_events, "new_events", "old-event-late")
     yield "events have the application's API version, and another subscription does not age", version_and_clock
     yield "by default, a second Event is a warning and no-webhook does not run", default_scenarios
-    yield "the return page races the webhook", partial(race, "claims_events", "duplicate", "together")
+    yield "the return page races the webhook", partial(race, "claims_events", "duplicate", "together", [])
     yield "two events each grant the credits", two_grants
     yield "two events each send the receipt, without --database", two_receipts
     yield "a buyer who never returns is lost", partial(lost, "return_page", "no-return")
