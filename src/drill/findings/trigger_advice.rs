@@ -34,6 +34,16 @@ fn for_missing_trigger(result: &ScenarioResult) -> Option<String> {
     Some(fix.to_owned())
 }
 
+/// Returns whether a run differs in a field to which two triggers each add without any fault.
+fn is_shared(outcome: &DrillOutcome, result: &ScenarioResult) -> bool {
+    let Some(data) = &outcome.baseline.data else {
+        return false;
+    };
+    let (shared, doubled) = (data.shared_by_two_triggers(), data.changed_by_two_triggers());
+    let mut fields = shared.keys().chain(doubled.iter().map(|one| &one.field));
+    fields.any(|field| result.judgement.data.differences.iter().any(|one| one.field == *field))
+}
+
 /// Returns the fix for a difference in the data, if the order or the number of the triggers has caused it.
 pub(super) fn for_data(outcome: &DrillOutcome, result: &ScenarioResult, verdict: Verdict) -> Option<String> {
     let claim = || {
@@ -47,6 +57,10 @@ pub(super) fn for_data(outcome: &DrillOutcome, result: &ScenarioResult, verdict:
         None => (result.run.history.is_baseline() && result.run.has_several_triggers()).then(claim),
         Some(Order::OldEventsAgain) if verdict == Verdict::Duplicate => None,
         Some(Order::Together | Order::Reversed) if verdict == Verdict::Duplicate => Some(claim()),
+        Some(Order::WithoutReturn) if is_shared(outcome, result) => Some(format!(
+            "Another trigger adds to this too. If both record the same thing, it is there twice whenever the buyer returns. {}",
+            claim()
+        )),
         Some(Order::WithoutReturn | Order::WithoutWebhooks) => for_missing_trigger(result),
         Some(Order::Together | Order::Reversed) if has_events && verdict == Verdict::Diverged => Some(format!(
             "{FETCH_CURRENT} Lock the customer's row from that read to the write. A column that only notes which trigger came first is harmless."

@@ -34,6 +34,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         event = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         if event["type"] == "checkout.session.completed":
             welcome(event["data"]["object"]["client_reference_id"])
+        elif event["type"] == "customer.subscription.deleted":
+            post("/hooks/cancellations", {"subscription": event["data"]["object"]["id"]})
         self.respond()
 
     def respond(self):
