@@ -113,11 +113,10 @@ impl Moment<'_> {
 
     pub(crate) fn error(&self) -> Option<String> {
         let error = self.tries.iter().find_map(Try::error)?;
-        Some(
-            error
-                .status
-                .map_or_else(|| shortened(error.summary(), 60), |status| status.to_string()),
-        )
+        Some(error.status.map_or_else(
+            || shortened(error.summary().split(':').next().unwrap_or_default(), 60),
+            |status| status.to_string(),
+        ))
     }
 }
 

@@ -15,7 +15,7 @@ use crate::client::{ClientError, ModelSession, ToolArguments};
 use crate::drill::error::DrillError;
 use crate::drill::observed::Run;
 use crate::drill::options::DrillOptions;
-use crate::drill::target::worker::is_listening;
+use crate::drill::target::worker::{is_listening, wait_until_closed};
 use crate::drill::target::{Job, ProcessTree, StartedWorker};
 
 /// A drill that is under way.
@@ -132,6 +132,9 @@ impl<'o> Session<'o> {
         let worker = options.worker.as_ref().and_then(|worker| worker.start.as_ref());
         let app = options.spec.app.as_ref().map(|command| ("--app", command));
         self.worker.kill().await;
+        if let Some(address) = options.traits().address.as_ref().filter(|_| app.is_some()) {
+            wait_until_closed(address).await;
+        }
         if let Some((flag, command)) = app.or(worker.map(|command| ("--worker-start", command))) {
             self.worker
                 .start(flag, command, &options.worker_env, options.firewall.as_ref())?;

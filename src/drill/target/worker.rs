@@ -143,6 +143,14 @@ impl StartedWorker {
     }
 }
 
+/// Waits until the port of a killed application is closed. Its threads may outlast its process, and the open port would pass for a new start.
+pub(crate) async fn wait_until_closed(address: &(String, u16)) {
+    let begun = Instant::now();
+    while begun.elapsed() < PATIENCE && is_listening(address).await {
+        sleep(POLL).await;
+    }
+}
+
 pub(crate) async fn is_listening((host, port): &(String, u16)) -> bool {
     matches!(
         timeout(PATIENCE, TcpStream::connect((host.as_str(), *port))).await,

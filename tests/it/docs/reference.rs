@@ -141,7 +141,7 @@ fn help_uses_the_words_of_the_manual() {
         for word in [
             "suite",
             "world",
-            "cell",
+            " cell",
             "plays",
             "an answer",
             "the answer",

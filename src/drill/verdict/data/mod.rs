@@ -140,9 +140,10 @@ fn compare_stage(all_stages: &DataBaseline, run: &Run) -> DataComparison {
         comparison.other_tables.remove(&one.field.table);
     }
     comparison.add_repeated_moves(baseline, run);
+    // A wrong value says more than a missing one.
     comparison
         .differences
-        .sort_by_key(|one| (one.verdict, one.field.clone()));
+        .sort_by_key(|one| (one.verdict, one.found == Total::default(), one.field.clone()));
     comparison
         .differences
         .iter_mut()
