@@ -266,7 +266,10 @@ fn for_silent_loss(outcome: &DrillOutcome, result: &ScenarioResult, missing: &st
         let unfinished = format!(
             "Record the end of the work too, and tell a person about each {event} that was begun and never ended."
         );
-        let fix = fix.or((run.has_several_triggers() && run.has_try(TryReason::AfterError)).then_some(unfinished));
+        let fix = fix.or(run.has_several_triggers().then(|| match run.has_try(TryReason::AfterError) {
+            true => unfinished,
+            false => "Do not swallow the error: tell a person, or fail and let the retry do what is missing. A retry that skips the whole job does not help.".to_owned(),
+        }));
         return Advice::new(
             title,
             numbered(outcome, &history(outcome, result, None)),

@@ -82,6 +82,16 @@ impl Moment<'_> {
     /// Says what sets it off: `the event invoice.paid arrives again`.
     pub(crate) fn cause(&self) -> String {
         let first = &self.tries[0];
+        if let Some(index) = first
+            .trigger
+            .filter(|_| self.has_different_triggers() && self.run.history.has_overtaking())
+        {
+            let (waiting, others) = (
+                self.run.triggers[index].phrase(),
+                counted(self.tries.len() - 1, "other trigger"),
+            );
+            return format!("{waiting} waits for a read, and is overtaken by {others}");
+        }
         let what = match (first.trigger.map(|index| &self.run.triggers[index]), first.reason) {
             _ if self.has_different_triggers() => format!("{} arrive", counted(self.tries.len(), "trigger")),
             (Some(trigger), _) if trigger.kind == TriggerKind::Return => format!("the buyer opens {}", trigger.name),
@@ -205,7 +215,7 @@ fn step(outcome: &DrillOutcome, result: &ScenarioResult, moment: &Moment<'_>, fo
     parts.extend(moment.error().map(|error| format!("the application fails ({error})")));
     match &parts[..] {
         [] => (moment.tries[0].reason == TryReason::AfterError)
-            .then(|| format!("{}, and nothing is made up for", moment.cause())),
+            .then(|| format!("{}, and the missing work is still not done", moment.cause())),
         parts => Some(format!("{}: {}", moment.cause(), and(parts))),
     }
 }

@@ -56,15 +56,21 @@ pub(super) fn for_data(outcome: &DrillOutcome, result: &ScenarioResult, verdict:
     match result.run.history.order() {
         None => (result.run.history.is_baseline() && result.run.has_several_triggers()).then(claim),
         Some(Order::OldEventsAgain) if verdict == Verdict::Duplicate => None,
-        Some(Order::Together | Order::Reversed) if verdict == Verdict::Duplicate => Some(claim()),
+        Some(Order::Together | Order::Overtaking { .. } | Order::Reversed) if verdict == Verdict::Duplicate => {
+            Some(claim())
+        }
         Some(Order::WithoutReturn) if is_shared(outcome, result) => Some(format!(
             "Another trigger adds to this too. If both record the same thing, it is there twice whenever the buyer returns. {}",
             claim()
         )),
         Some(Order::WithoutReturn | Order::WithoutWebhooks) => for_missing_trigger(result),
-        Some(Order::Together | Order::Reversed) if has_events && verdict == Verdict::Diverged => Some(format!(
-            "{FETCH_CURRENT} Lock the customer's row from that read to the write. A column that only notes which trigger came first is harmless."
-        )),
+        Some(Order::Together | Order::Overtaking { .. } | Order::Reversed)
+            if has_events && verdict == Verdict::Diverged =>
+        {
+            Some(format!(
+                "{FETCH_CURRENT} Lock the customer's row from that read to the write. A column that only notes which trigger came first is harmless."
+            ))
+        }
         Some(_) if has_events => Some(FETCH_CURRENT.to_owned()),
         Some(_) => Some(format!(
             "Let each trigger work out the result from the current state of the {}, under a lock, so that their order does not matter.",

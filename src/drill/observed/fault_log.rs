@@ -53,7 +53,7 @@ impl Run {
     pub(crate) fn has_fired(&self) -> bool {
         let mut unfired = self.faults.iter().filter(|log| log.state == FaultState::NotFired);
         (!self.tries.is_empty() || self.has_several_triggers())
-            && unfired.all(|log| matches!(log.fault.place, Place::EveryCall | Place::Recovery))
+            && unfired.all(|log| matches!(log.fault.place, Place::EveryCall | Place::AnyRead | Place::Recovery))
     }
 
     pub(crate) fn has_fault(&self, kind: Injection) -> bool {

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::{EndKind, Run, TriggerEnd};
-use crate::drill::scenario::Order;
 
 /// A moment in a job's life that has triggers of its own, such as a subscription's renewal.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -148,7 +147,7 @@ impl Run {
     /// Returns whether two requests come from different triggers. Of triggers that arrive at once, that is the likely cause.
     pub(crate) fn are_from_two_triggers(&self, requests: [u64; 2]) -> bool {
         match requests.map(|request| self.trigger_of(request)) {
-            [Some(first), Some(second)] => first != second || self.history.order() == Some(Order::Together),
+            [Some(first), Some(second)] => first != second || self.history.overlaps_triggers(),
             _ => false,
         }
     }

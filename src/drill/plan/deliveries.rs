@@ -27,7 +27,7 @@ pub(crate) fn batches(run: &Run) -> Vec<Batch> {
                 reason: TryReason::First,
             }];
         }
-        Some(Order::Reversed) => first.reverse(),
+        Some(Order::Reversed | Order::Overtaking { is_reversed: true }) => first.reverse(),
         Some(Order::OldEventsAgain) if is_last => {
             again = select(&|one| one.stage < stage && one.kind == TriggerKind::Event)
         }

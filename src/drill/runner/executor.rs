@@ -8,7 +8,7 @@ mod sweep;
 mod watch;
 mod webhooks;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ use super::session::{Pace, Session};
 use crate::client::ClientError;
 use crate::drill::error::DrillError;
 use crate::drill::observed::{Note, Request, Run, RunFailure, TriggerEnd, TryReason};
-use crate::drill::plan::Recovery;
+use crate::drill::plan::{Batch, Recovery};
 use crate::drill::scenario::{History, LATER_WORK, Order, Place, ScenarioName, Step};
 use crate::drill::target::{ProcessTree, RunSetup};
 use crate::drill::verdict::Baseline;
@@ -128,6 +128,7 @@ pub(super) fn play<'s>(
             notes: Vec::new(),
             watch: None,
             crashes: 0,
+            unsent: VecDeque::new(),
             fixed_pause: None,
             webhook_bodies: HashMap::new(),
             webhook_rule: None,
@@ -173,6 +174,8 @@ struct Execution<'s> {
     watch: Option<Watch>,
     /// How often the application has ended by itself.
     crashes: usize,
+    /// The triggers that the current step has still to send.
+    unsent: VecDeque<Batch>,
     /// How long nothing must come now, between the triggers or the stages of a job.
     fixed_pause: Option<Duration>,
     /// What the mocks have sent meanwhile, by the id of the event.

@@ -39,6 +39,8 @@ pub(crate) enum Demand {
     Redeliver {
         job: usize,
     },
+    /// Send the remaining triggers of the stage, because a read is held.
+    Overtake,
 }
 
 /// The faults of one run. Each is known by its index, which is the same in the run's log.
@@ -207,6 +209,10 @@ impl<'s> FaultDriver<'s> {
         let (id, kind) = (hold.request.id, self.injectors[fault].fault.kind);
         run.faults[fault].state = FaultState::Fired;
         run.faults[fault].touched.push(id);
+        if self.injectors[fault].fault.place == Place::AnyRead {
+            self.keep(fault, hold, run, FIRST_ALIGNMENT);
+            return Ok(Some(Demand::Overtake));
+        }
         if kind == Injection::Align {
             return self.align(fault, hold, run).await.map(|()| None);
         }
@@ -283,7 +289,7 @@ impl<'s> FaultDriver<'s> {
         let is_brief = self.hold_limit == HOLD_LIMIT && options.traits().is_hosted() && !options.traits().uses_database;
         let mut demand = None;
         for mut held in std::mem::take(&mut self.held) {
-            let Fault { job, kind, .. } = self.injectors[held.fault].fault;
+            let Fault { job, kind, place, .. } = self.injectors[held.fault].fault;
             if held.abandoned.is_none() && self.session.recorder.lock().is_abandoned(held.request.id) {
                 self.note_failure(held.fault, run, held.request.id);
                 // A late commit now waits for the end of the retries. The limit is for clients that retry until it has landed.
@@ -301,6 +307,7 @@ impl<'s> FaultDriver<'s> {
             // On a busy machine, a short hold could otherwise end before the event has come again.
             let is_late = held.since.elapsed() >= held.limit && !(redelivers && held.redeliveries == 0);
             let is_due = match kind {
+                _ if place == Place::AnyRead => running < 2 && !self.baseline.is_async,
                 // A delivery that has ended does not come any more, and one with the same key is rejected without a hold.
                 Injection::Align => (running < 2 && !self.baseline.is_async) || self.is_repeated(&held, run, false),
                 _ if !redelivers => false,

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::rules::{call_rule, mode, operation_rule, recipient_rule, rejected_at_envelope};
@@ -67,7 +67,7 @@ impl<'b> Injector<'b> {
         let known = match fault.place {
             Place::Call(call) => Some((baseline.calls[call].position, &baseline.calls[call].origin)),
             Place::Read(read) => Some((baseline.reads[read].position, &baseline.reads[read].origin)),
-            Place::EveryCall | Place::Recovery => None,
+            Place::EveryCall | Place::AnyRead | Place::Recovery => None,
         };
         let equal = known.map(|(position, _)| baseline.equal_before(position, fault.point == Point::AfterCommit));
         Self {
@@ -95,6 +95,7 @@ impl<'b> Injector<'b> {
             Place::Call(call) => vec![call_rule(baseline, call, mode, job)],
             Place::Read(read) => vec![operation_rule(&baseline.reads[read].request, mode)],
             Place::EveryCall => Vec::from_iter((0..baseline.calls.len()).map(|at| call_rule(baseline, at, mode, job))),
+            Place::AnyRead => vec![json!({"method": "GET", "mode": mode})],
             Place::Recovery => Vec::from_iter(self.recovery.requests().map(|one| operation_rule(one, mode))),
         }
     }
@@ -108,6 +109,11 @@ impl<'b> Injector<'b> {
             Place::Call(call) => self.hits_call(call, request, run.job_id(self.fault.job)),
             Place::Read(read) => self.hits_read(read, request, run.job_id(self.fault.job)),
             Place::EveryCall => true,
+            Place::AnyRead => {
+                // Later stages have no return page, and their events repeat those of the first.
+                self.is_over = run.last_stage() > 0 || !self.lets_pass();
+                self.is_over && run.last_stage() == 0
+            }
             Place::Recovery => self.hits_recovery(request, run),
         }
     }

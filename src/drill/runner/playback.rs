@@ -41,7 +41,7 @@ impl Playback {
                     let recipient = baseline.calls[call].request.summary.changes.last();
                     recipient.is_some_and(|last| !last.target.contains(&baseline.run.id))
                 }
-                Place::Call(_) | Place::EveryCall => false,
+                Place::Call(_) | Place::EveryCall | Place::AnyRead => false,
             })
     }
 
@@ -49,6 +49,7 @@ impl Playback {
     pub(super) fn runs_alone(&self, options: &DrillOptions, baseline: &Baseline) -> bool {
         let needs_server = self.history.faults().any(|fault| match fault.place {
             _ if fault.kind == Injection::Kill && options.has_shared_process() => true,
+            Place::AnyRead => true,
             Place::Read(read) => is_like_a_call(baseline, &baseline.reads[read].request),
             Place::Recovery => (self.recovery.as_ref())
                 .is_none_or(|recovery| recovery.requests().any(|request| is_like_a_call(baseline, request))),

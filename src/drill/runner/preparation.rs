@@ -63,7 +63,7 @@ pub(crate) async fn baseline(
         // Work that follows a response can be told from the next trigger's only after the whole quiet time.
         let quiet = duration::text(pace.quiet);
         tell(format!(
-            "It goes on working after its response, so one run waits {quiet} (--quiet) after each trigger."
+            "It goes on working after its response, so one run waits {quiet} (--quiet) after each trigger. If its work takes less, a lower --quiet makes the whole drill faster."
         ));
         first = fault_free(session, &provisional, stepwise(pace.quiet)).await?;
         data.iter_mut().for_each(|data| data.add_plain_run(&first));

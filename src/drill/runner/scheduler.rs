@@ -5,6 +5,7 @@ mod confirm;
 mod data;
 mod extended;
 mod queue;
+mod races;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,12 +25,10 @@ use crate::drill::observed::{EndKind, RunFailure};
 use crate::drill::options::DrillOptions;
 use crate::drill::outcome::{DirectConnections, DrillOutcome, network};
 use crate::drill::plan::Plan;
-use crate::drill::scenario::{History, Redelivery, ScenarioName, Step};
-use crate::drill::verdict::{Baseline, Doubt, ScenarioResult, Verdict};
+use crate::drill::scenario::{History, ScenarioName};
+use crate::drill::verdict::{Baseline, Doubt, ScenarioResult};
 use crate::terminal::printable_lines;
 
-/// How often a race inside one node is repeated. One round in a hundred has no duplicate.
-const MORE_RACES: usize = 3;
 /// How often an event arrives twice at once if the data is watched. No call may be there to keep the two in step.
 pub(crate) const DATA_RACES: usize = 5;
 /// About how long each of several triggers adds to a scenario.
@@ -289,41 +288,6 @@ impl Scheduler<'_> {
         }
     }
 
-    /// Repeats a race that had no duplicate, if aligned executions still lose it now and then.
-    async fn race_again(&mut self, outcome: &mut DrillOutcome) -> Result<(), DrillError> {
-        let rounds = match self.session.options.traits().races_inside_node {
-            _ if outcome.baseline.data.is_some() => DATA_RACES - 1,
-            true => MORE_RACES,
-            false => 0,
-        };
-        let races = outcome.results.iter().map(|result| result.name);
-        let races: Vec<_> = races
-            .filter(|name| name.scenario.redelivery == Redelivery::Concurrent)
-            .collect();
-        for name in races.iter().cycle().take(rounds * races.len()) {
-            let race = outcome.result(*name);
-            // An accepted duplicate of one call must not end the search for that of another.
-            let is_open = |race: &&ScenarioResult| {
-                let is_acceptable = race.verdict().is_failure() && outcome.may_accept;
-                (race.verdict() > Verdict::Inconclusive || is_acceptable) && !self.is_aborted
-            };
-            let Some(race) = race.filter(is_open) else {
-                continue;
-            };
-            let known = race.judgement.failures();
-            let mut history = self.session.options.history(race.name);
-            // The first round has raced the calls. Holding them again would only make a handler wait at its own lock.
-            if race.run.has_several_triggers() && outcome.baseline.data.is_some() {
-                history.steps.retain(|step| !matches!(step, Step::Fault(_)));
-            }
-            let again = self.play_alone(outcome, race.name, history).await?;
-            if let Some(again) = again.filter(|again| again.judgement.failures() > known) {
-                self.record(outcome, again);
-            }
-        }
-        Ok(())
-    }
-
     /// Runs the scenarios that can only lead to a warning. Nobody can press Retry on an execution that a lost response leaves green.
     async fn warn(&self, outcome: &mut DrillOutcome, names: Vec<ScenarioName>) -> Result<(), DrillError> {
         for name in names.into_iter().filter(|_| !self.is_aborted) {
@@ -376,6 +340,15 @@ impl Scheduler<'_> {
         // A scenario about data has several rounds, a pause or a restart.
         let overhead = Duration::from_millis(if outcome.baseline.data.is_some() { 1500 } else { 300 });
         let overhead = overhead + TRIGGER_TIME * times(outcome.baseline.run.triggers.len());
+        let is_late = outcome.baseline.is_async || outcome.baseline.data.as_ref().is_some_and(|data| data.is_late);
+        // Each stage then waits for the work that follows its responses.
+        let overhead = overhead
+            + self.pace.quiet
+                * times(if is_late {
+                    outcome.baseline.run.stages.len() * 2
+                } else {
+                    0
+                });
         let runs = (outcome.baseline.run.took * 2 + overhead) * times(outcome.pending.len().div_ceil(jobs.min(2)));
         if self.session.options.traits().is_hosted() {
             let kills = outcome

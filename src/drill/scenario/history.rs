@@ -51,6 +51,10 @@ pub(crate) enum Trigger {
 pub(crate) enum Order {
     /// Those of each stage at the same moment.
     Together,
+    /// One after the other, until a read is held. Then all that remain arrive at once.
+    Overtaking {
+        is_reversed: bool,
+    },
     /// Those of each stage from the last to the first.
     Reversed,
     /// After the last stage, the events of all earlier ones come again.
@@ -96,6 +100,8 @@ pub(crate) enum Place {
     Read(usize),
     #[cfg_attr(test, default)]
     EveryCall,
+    /// Any read of the job, whether the baseline has it or not.
+    AnyRead,
     /// What the job does to recover from the steps before. A run without this fault shows what that is.
     Recovery,
 }
@@ -174,7 +180,28 @@ impl History {
 
     /// Returns whether two deliveries begin at the same moment.
     pub(crate) fn is_concurrent(&self) -> bool {
-        self.starts_twice() || self.order() == Some(Order::Together)
+        self.starts_twice() || self.overlaps_triggers()
+    }
+
+    /// Returns whether different triggers of a job are under way at one time.
+    pub(crate) fn overlaps_triggers(&self) -> bool {
+        matches!(self.order(), Some(Order::Together | Order::Overtaking { .. }))
+    }
+
+    pub(crate) fn has_overtaking(&self) -> bool {
+        matches!(self.order(), Some(Order::Overtaking { .. }))
+    }
+
+    /// Returns it with the read of this number held, from 1, and with its triggers in this order.
+    pub(crate) fn overtaking_at(mut self, read: usize, is_reversed: bool) -> Self {
+        for step in &mut self.steps {
+            match step {
+                Step::Fault(fault) => fault.occurrence = read,
+                Step::Arrange(order) => *order = Order::Overtaking { is_reversed },
+                _ => {}
+            }
+        }
+        self
     }
 
     /// Returns whether those are the deliveries of two events, or of one event twice.
@@ -246,6 +273,7 @@ impl fmt::Display for Step {
                     Place::Call(call) => format!("try {} of call {}", fault.occurrence, call + 1),
                     Place::Read(read) => format!("try {} of read {}", fault.occurrence, read + 1),
                     Place::EveryCall => "every call".to_owned(),
+                    Place::AnyRead => format!("read {}", fault.occurrence),
                     Place::Recovery => "the recovery".to_owned(),
                 };
                 write!(f, "fault {:?} {:?} at {place} of job {job}", fault.kind, fault.point)

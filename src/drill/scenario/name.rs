@@ -111,7 +111,7 @@ impl ScenarioName {
                 Step::Fault(fault) => match &mut fault.place {
                     Place::Call(call) => *call += self.call.unwrap_or_default(),
                     Place::Read(read) => *read += self.read.unwrap_or_default(),
-                    Place::EveryCall | Place::Recovery => {}
+                    Place::EveryCall | Place::AnyRead | Place::Recovery => {}
                 },
                 // After a second fault, the event comes again as it did after the first.
                 Step::Redeliver {

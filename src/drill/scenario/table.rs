@@ -64,6 +64,8 @@ pub(crate) static SCENARIOS: &[Scenario] = {
             &[Arrange(Order::Reversed), DELIVER]).needs(Needs::SeveralTriggers),
         row("together", "other order", Event, "different triggers arrive at once",
             &[align(0), Arrange(Order::Together), DELIVER]).needs(Needs::SeveralTriggers),
+        row("overtaken", "other order", Event, "other triggers arrive while one waits for a read",
+            &[fault(0, Place::AnyRead, BeforeCommit, Align), Arrange(Order::Overtaking { is_reversed: false }), DELIVER]).needs(Needs::SeveralTriggers),
         row("old-event-again", "other order", Event, "old events arrive again after the cancellation",
             &[Arrange(Order::OldEventsAgain), DELIVER]).needs(Needs::Stages),
         row("old-event-late", "other order", Event, "an old event first arrives after the cancellation",
@@ -152,7 +154,9 @@ const fn row(
             Step::Fault(one) => {
                 (scenario.place, scenario.point, scenario.fault) = (Some(one.place), one.point, one.kind)
             }
-            Step::Start { .. } | Step::Arrange(Order::Together) => scenario.redelivery = Redelivery::Concurrent,
+            Step::Start { .. } | Step::Arrange(Order::Together | Order::Overtaking { .. }) => {
+                scenario.redelivery = Redelivery::Concurrent
+            }
             Step::Deliver {
                 trigger: Trigger::ManualRetry,
                 ..

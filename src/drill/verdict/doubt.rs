@@ -81,7 +81,7 @@ pub(super) fn of_run(run: &Run) -> Option<Doubt> {
 pub(super) fn of_faults(run: &Run) -> Option<Doubt> {
     let mut unfired = run.faults.iter().filter(|log| log.state == FaultState::NotFired);
     unfired
-        .any(|log| log.fault.place != Place::EveryCall)
+        .any(|log| !matches!(log.fault.place, Place::EveryCall | Place::AnyRead))
         .then_some(Doubt::NotFired)
 }
 

@@ -93,7 +93,9 @@ fn has_retried_webhook(run: &Run) -> bool {
 
 /// Returns whether the last thing that a job did was a retry that failed, too.
 pub(crate) fn has_failed_again(run: &Run) -> bool {
-    let last = run.requests.iter().rfind(|request| request.is_work());
+    // A further trigger may look the call up, after the job itself has given up.
+    let last =
+        (run.requests.iter()).rfind(|request| request.is_work() || (run.has_several_triggers() && request.is_read()));
     let Some((last, first_failure)) = last.zip(run.failed().first().copied()) else {
         return false;
     };

@@ -135,7 +135,8 @@ fn judge_job(baseline: &Baseline, run: &Run) -> Judgement {
 /// Returns whether a queue or a sweeper may still do work that is missing. After one plain fault at a call, `failed_job` can tell.
 fn may_finish_later(baseline: &Baseline, run: &Run) -> bool {
     let mut faults = run.history.faults();
-    let is_plain = faults.all(|one| matches!(one.place, Place::Call(_) | Place::EveryCall) && !one.kind.is_refusal());
+    let is_plain = faults
+        .all(|one| matches!(one.place, Place::Call(_) | Place::EveryCall | Place::AnyRead) && !one.kind.is_refusal());
     let is_late = baseline.data.as_ref().is_some_and(|data| data.is_late);
     (baseline.is_async || baseline.has_named_sweeper || is_late)
         && !(is_plain && run.faults.len() <= 1 && run.history.jobs() == 1)

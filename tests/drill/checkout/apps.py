@@ -43,6 +43,25 @@ class OneGrant(Shop):
             grant_once(session_id, user_of(stripe(f"checkout/sessions/{session_id}")))
 
 
+class CheckThenRead(Shop):
+    """Checks the status, asks Stripe, and then grants. The variant names who does so: the `page` alone, `both`, or both with a `claim`."""
+
+    def fulfil(self, session, reads):
+        user = user_of(session)
+        if sql("SELECT 1 FROM users WHERE id = ? AND status = 'free'", user):
+            if reads:
+                stripe(f"checkout/sessions/{session['id']}/line_items")
+            if self.variant != "claim" or claim(session["id"]):
+                sql("UPDATE users SET credits = credits + 60, status = 'paid' WHERE id = ?", user)
+
+    def webhook(self, event, item):
+        if event["type"] == COMPLETED:
+            self.fulfil(item, reads=self.variant != "page")
+
+    def returned(self, session_id, headers):
+        self.fulfil(stripe(f"checkout/sessions/{session_id}"), reads=True)
+
+
 class Receipt(OneGrant):
     """Also sends one receipt."""
 

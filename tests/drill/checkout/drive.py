@@ -103,9 +103,17 @@ def race(variant, verdict, failing, flags, case):
 
 def careful(names, case):
     types = ["--event-types", f"{COMPLETED},invoice.paid,customer.subscription.deleted"] if names else []
-    report = shop("Careful", "safe", names, "safe", "", case, *types)
+    # A kill between a claim and its email rightly counts as lost work.
+    kills = ["--skip=killed-before", "--skip=killed-after"]
+    report = shop("Careful", "safe", names, "safe", "", case, *types, *kills)
     assert len(report["calls"]) == 3 and case.credits() == {120}, (report["calls"], case.credits())
     assert {trigger["stage"] for trigger in report["triggers"]} >= {1, 3, 4}, report["triggers"]
+
+
+def overtaken(variant, case):
+    verdict, failing = ("safe", "") if variant == "claim" else ("duplicate", "overtaken")
+    shop("CheckThenRead", variant, "overtaken", verdict, failing, case, "--event-types", COMPLETED)
+    assert max(case.credits()) == (120 if failing else 60), case.credits()
 
 
 def old_events(variant, failing, case):
@@ -247,6 +255,8 @@ def cases():
         yield "a whole drill passes a careful subscription", partial(careful, "")
         yield "a whole drill passes one claim for two events", partial(shop, "TwoGrants", "by_payment", "", "safe", "")
         yield "a whole drill passes one claim for the webhook and the page", partial(shop, "OneGrant", "both", "", "safe", "")
+        yield "a webhook is overtaken during its read", partial(overtaken, "both")
+        yield "a claim holds while a trigger is overtaken", partial(overtaken, "claim")
         yield "a fetched status survives old events", partial(old_events, "fetches", "")
         yield "one claim ends the race with the return page", partial(race, "repaired", "safe", "", DATABASE)
         for way in ("a request", "a command", "a table"):
@@ -257,6 +267,7 @@ def cases():
     yield "events have the application's API version, and another subscription does not age", version_and_clock
     yield "by default, a second Event is a warning and no-webhook does not run", default_scenarios
     yield "the return page races the webhook", partial(race, "claims_events", "duplicate", "together", [])
+    yield "the return page is overtaken during a read that the baseline lacks", partial(overtaken, "page")
     yield "two events each grant the credits", two_grants
     yield "two events each send the receipt, without --database", two_receipts
     yield "a buyer who never returns is lost", partial(lost, "return_page", "no-return")

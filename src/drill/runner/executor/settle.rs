@@ -24,6 +24,7 @@ impl Execution<'_> {
             match self.faults.step(&mut self.run, self.running.len()).await? {
                 Some(Demand::Kill { fault, held }) => self.kill(fault, held).await?,
                 Some(Demand::Redeliver { job }) => self.start_while_held(job),
+                Some(Demand::Overtake) => self.overtake(),
                 None => {}
             }
             self.check_worker().await?;

@@ -128,7 +128,8 @@ impl<'s> Execution<'s> {
             return Ok(());
         };
         let mut delay = self.let_time_pass(reason).await?;
-        for Batch { triggers, reason } in batches {
+        self.unsent = batches.into();
+        while let Some(Batch { triggers, reason }) = self.unsent.pop_front() {
             let last_kill = self.run.killed_after;
             let is_request =
                 |index: &&usize| self.target_of(&self.run.triggers[**index]).traits().kind == TargetKind::Url;
@@ -152,12 +153,21 @@ impl<'s> Execution<'s> {
         self.settle_after(self.pause_after_stage()).await
     }
 
+    /// Sends all triggers that remain, while the latest one waits.
+    pub(super) fn overtake(&mut self) {
+        for Batch { triggers, reason } in std::mem::take(&mut self.unsent) {
+            for index in triggers {
+                self.start_trigger(reason, index, None).is_simultaneous = true;
+            }
+        }
+    }
+
     /// Returns the trigger whose call or read is to meet a fault, as the baseline shows it.
     pub(super) fn faulted_trigger(&self) -> Option<usize> {
         let request = self.run.history.faults().find_map(|fault| match fault.place {
             Place::Call(call) => Some(&self.baseline.calls[call].request),
             Place::Read(read) => Some(&self.baseline.reads[read].request),
-            Place::EveryCall | Place::Recovery => None,
+            Place::EveryCall | Place::AnyRead | Place::Recovery => None,
         });
         self.baseline
             .run

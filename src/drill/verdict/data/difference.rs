@@ -111,7 +111,7 @@ impl Difference {
                 return None;
             }
             // In another order, a stored copy may be that of another object, with other keys.
-            None if matches!(order, Some(Order::Reversed | Order::Together))
+            None if (order == Some(Order::Reversed) || run.history.overlaps_triggers())
                 && self.found == Total::default()
                 && self.field.column.contains(['.', '['])
                 && !baseline.is_named(&self.field) =>
