@@ -44,7 +44,7 @@ class OneGrant(Shop):
 
 
 class CheckThenRead(Shop):
-    """Checks the status, asks Stripe, and then grants. The variant names who does so: the `page` alone, `both`, or both with a `claim`."""
+    """Checks the status, asks Stripe, and then grants: on the `page` alone, in `both` triggers, or in both with a `claim`."""
 
     def fulfil(self, session, reads):
         user = user_of(session)

@@ -23,7 +23,18 @@ PROGRAMS = HERE.parent / "verdicts/programs"
 SQL_PROGRAM = HERE / "insert_retried.py"
 APP_PROGRAM = HERE / "guard_in_memory.py"
 CHECKOUT_PROGRAM = HERE / "two_welcomes.py"
-CHECKOUT_SCENARIOS = "reversed together overtaken old-event-again old-event-late renewal-late no-return no-webhook second-event webhook-again".split()
+CHECKOUT_SCENARIOS = [
+    "reversed",
+    "together",
+    "overtaken",
+    "old-event-again",
+    "old-event-late",
+    "renewal-late",
+    "no-return",
+    "no-webhook",
+    "second-event",
+    "webhook-again",
+]
 PROGRAMS_AT_ONCE = 3
 # A workflow that has no recording yet gets these scenarios. One that has a recording keeps its own.
 NEW_SCENARIOS = ["no-answer", "redelivered-later"]
