@@ -85,12 +85,13 @@ impl Job {
     }
 }
 
-/// Finds the last id of a Checkout Session in a text, such as in its URL.
+/// Finds the last id of a Checkout Session in a text, such as in its URL or its client secret.
 fn session_id(text: &str) -> Option<String> {
-    let mut words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-    words
-        .rfind(|word| word.strip_prefix("cs_test_").is_some_and(|rest| !rest.is_empty()))
-        .map(str::to_owned)
+    const PREFIX: &str = "cs_test_";
+    let rest = &text[text.rfind(PREFIX)? + PREFIX.len()..];
+    let word = rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next()?;
+    let id = word.split("_secret_").next().filter(|id| !id.is_empty())?;
+    Some(format!("{PREFIX}{id}"))
 }
 
 /// Returns whether a text has something that is new for each job.
@@ -134,6 +135,8 @@ mod tests {
     fn a_setup_may_print_a_session_in_any_form_and_the_buyers_cookies() {
         for printed in [
             "cs_test_a1B2",
+            "{\"clientSecret\": \"cs_test_a1B2_secret_x9\"}",
+            "/login?next=%2Fpay%2Fcs_test_a1B2%2Fcomplete",
             "{\"url\": \"http://localhost:8080/v1/test_helpers/checkout/sessions/cs_test_a1B2/complete\"}",
             "HTTP/1.1 303\r\nLocation: http://localhost/c/cs_test_a1B2#pay\r\n",
         ] {
