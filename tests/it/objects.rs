@@ -544,6 +544,8 @@ async fn what_can_be_put_is_listed_with_its_fields() {
                 "prices",
                 "coupons",
                 "promotion_codes",
+                "payment_links",
+                "portal_configurations",
                 "webhook_endpoints",
                 "sources",
                 "meters",

@@ -213,6 +213,13 @@ async fn every_call_answers_as_described() {
         let triggered = api.call(app, "POST", "/_stripe/trigger", json!({"event": "invoice.paid"}), 201).await;
         let retry = format!("/_stripe/events/{}/retry", triggered["event"]["id"].as_str().unwrap());
         api.call(app, "POST", &retry, Value::Null, 200).await;
+        api.call(app, "POST", &retry.replace("/retry", "/copy"), Value::Null, 201).await;
+        let session = "mode=payment&success_url=http://localhost/paid&line_items[0][quantity]=1\
+                       &line_items[0][price_data][currency]=usd&line_items[0][price_data][unit_amount]=900\
+                       &line_items[0][price_data][product_data][name]=Book";
+        let session = app.call(Call::stripe("/v1/checkout/sessions", session)).await.json();
+        let payment = json!({"session": session["id"], "stage": "pay"});
+        api.call(app, "POST", "/_stripe/checkout", payment, 201).await;
         api.call(app, "POST", "/_search_lag", json!({"ids": ["ch_1"], "lag": "1m"}), 200).await;
         api.call(app, "GET", "/_events?summary=true", Value::Null, 200).await;
         api.call(app, "POST", "/_proxy_ports?scope=a", Value::Null, 200).await;
