@@ -9,6 +9,7 @@ mod many_calls;
 pub(crate) mod recording;
 pub(crate) mod replay;
 mod table;
+mod two_triggers;
 mod updates;
 
 use std::sync::{Arc, LazyLock};

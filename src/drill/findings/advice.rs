@@ -272,7 +272,7 @@ fn for_silent_loss(outcome: &DrillOutcome, result: &ScenarioResult, missing: &st
         }));
         return Advice::new(
             title,
-            numbered(outcome, &history(outcome, result, None)),
+            numbered(&result.run, &history(outcome, result, None)),
             fix.unwrap_or(swallowed),
         );
     }

@@ -126,7 +126,7 @@ pub(super) fn sender(outcome: &DrillOutcome, result: &ScenarioResult, duplicate:
 /// Says what happened: in one sentence for a basic scenario, and step by step for an extended one.
 pub(crate) fn evidence(outcome: &DrillOutcome, result: &ScenarioResult, duplicate: &Duplicate) -> String {
     if result.name.is_extended() || result.run.has_several_triggers() || result.name.scenario.repeats_webhooks() {
-        return numbered(outcome, &history(outcome, result, Some(duplicate)));
+        return numbered(&result.run, &history(outcome, result, Some(duplicate)));
     }
     let (run, story) = (&result.run, outcome.story(result.name));
     let (first, repeat) = (&duplicate.first.request, &duplicate.repeat.request);

@@ -12,7 +12,7 @@ use crate::drill::assumption::Assumed;
 use crate::drill::observed::{STATE_TABLE, TryReason};
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::{Injection, ScenarioName};
-use crate::drill::verdict::data::{DataDoubt, Difference, Field, Measure};
+use crate::drill::verdict::data::{DataBaseline, DataDoubt, Difference, Field, Measure};
 use crate::drill::verdict::{Loss, ScenarioResult, Verdict};
 use crate::drill::wording::{and, distinct, shortened};
 use crate::ledger::secrets;
@@ -61,6 +61,14 @@ fn finding(outcome: &DrillOutcome, verdict: Verdict, mut cases: Vec<Case<'_>>) -
         (name.has_number(), name.is_extended(), is_race, name.scenario.rank())
     });
     let (example, first) = cases[0];
+    // In the baseline, the mock's webhooks arrive at once. Only the run that sends them one by one can tell the story.
+    let stepwise = (outcome.baseline.data.as_ref().and_then(DataBaseline::stepwise_run))
+        .filter(|_| first.triggers.is_some() && !example.run.has_several_triggers())
+        .map(|run| ScenarioResult {
+            run: run.clone(),
+            ..example.clone()
+        });
+    let example = stepwise.as_ref().unwrap_or(example);
     let mut differences: Vec<Difference> = Vec::new();
     for (_, one) in &cases {
         if differences.iter().all(|known| known.field != one.field) {
@@ -108,7 +116,7 @@ fn finding(outcome: &DrillOutcome, verdict: Verdict, mut cases: Vec<Case<'_>>) -
         false => history(outcome, example, None),
     };
     if example.run.has_several_triggers() || example.name.scenario.repeats_webhooks() {
-        why = format!("{why}\n{}", numbered(outcome, &steps));
+        why = format!("{why}\n{}", numbered(&example.run, &steps));
     }
     let mut scenarios: Vec<_> = cases.iter().map(|(result, _)| result.name).collect();
     scenarios.dedup();
@@ -120,7 +128,7 @@ fn finding(outcome: &DrillOutcome, verdict: Verdict, mut cases: Vec<Case<'_>>) -
         calls: Vec::new(),
         advice: Advice {
             assume: Some(distinct(flags).join(" ")),
-            ..Advice::new(title, why, fix(outcome, &cases))
+            ..Advice::new(title, why, fix(outcome, example, &cases))
         },
         history: steps,
         scenarios,
@@ -130,8 +138,8 @@ fn finding(outcome: &DrillOutcome, verdict: Verdict, mut cases: Vec<Case<'_>>) -
     }
 }
 
-fn fix(outcome: &DrillOutcome, cases: &[Case<'_>]) -> String {
-    let (job, (example, first)) = (outcome.job_name(), cases[0]);
+fn fix(outcome: &DrillOutcome, example: &ScenarioResult, cases: &[Case<'_>]) -> String {
+    let (job, (_, first)) = (outcome.job_name(), cases[0]);
     let is_race = cases.iter().all(|(result, _)| result.run.history.is_concurrent());
     match first.verdict {
         _ if let Some(fix) = trigger_advice::for_data(outcome, example, first.verdict) => fix,
@@ -262,17 +270,17 @@ pub(super) fn for_doubt(outcome: &DrillOutcome, doubt: &DataDoubt) -> Advice {
                 ),
             )
         }
-        DataDoubt::SameAmountTwice(field) => {
+        DataDoubt::RecordedTwice(field) => {
             let why = format!(
-                "Without a fault, two triggers of one {} each add a row with the same amount to {}. The rows have different texts, so only you know whether both are meant.",
+                "Without a fault, two triggers of one {} each add a row to {}, with the same amount or the same id. The rows differ otherwise, so only you know whether both are meant.",
                 outcome.event,
                 name(field)
             );
             let fix = format!(
-                "If both record the same grant or payment, give the table a unique key made from the {}.",
+                "If both record the same thing, give the table a unique key made from the {}.",
                 outcome.job_name()
             );
-            (field, Advice::new("One amount may be recorded twice", why, fix))
+            (field, Advice::new("One payment may be recorded twice", why, fix))
         }
         DataDoubt::MovesAgain(field) => {
             let why = format!(

@@ -58,13 +58,9 @@ pub(crate) fn history(outcome: &DrillOutcome, result: &ScenarioResult, duplicate
 }
 
 /// Writes steps with their numbers. Those of several triggers are longer, so each gets a line.
-pub(super) fn numbered(outcome: &DrillOutcome, steps: &[String]) -> String {
+pub(super) fn numbered(run: &Run, steps: &[String]) -> String {
     let steps = steps.iter().zip(1..).map(|(text, number)| format!("{number}. {text}"));
-    let separator = if outcome.baseline.run.has_several_triggers() {
-        "\n"
-    } else {
-        " "
-    };
+    let separator = if run.has_several_triggers() { "\n" } else { " " };
     steps.collect::<Vec<_>>().join(separator)
 }
 

@@ -8,8 +8,8 @@ use crate::drill::verdict::{Duplicate, ScenarioResult, Verdict};
 const FETCH_CURRENT: &str = "Events arrive late and in any order. Fetch the current object from Stripe and act on that, not on the copy in the event.";
 
 /// Returns the fix for two triggers that each do the work. `how` says what makes the claim.
-fn one_claim(outcome: &DrillOutcome, how: &str) -> String {
-    match outcome.baseline.run.has_trigger(TriggerKind::Event) {
+fn one_claim(outcome: &DrillOutcome, result: &ScenarioResult, how: &str) -> String {
+    match result.run.has_trigger(TriggerKind::Event) {
         true => format!(
             "Make one claim for each payment, not for each event. Let every trigger {how}, with the id of the PaymentIntent, or of the invoice for a subscription."
         ),
@@ -49,6 +49,7 @@ pub(super) fn for_data(outcome: &DrillOutcome, result: &ScenarioResult, verdict:
     let claim = || {
         one_claim(
             outcome,
+            result,
             "first insert a row under a unique key in the same transaction as this change",
         )
     };
@@ -97,5 +98,5 @@ pub(super) fn for_call(outcome: &DrillOutcome, result: &ScenarioResult, duplicat
                 .history
                 .order()
                 .is_some_and(|order| order != Order::OldEventsAgain));
-    (is_shared && is_first_delivery).then(|| one_claim(outcome, how))
+    (is_shared && is_first_delivery).then(|| one_claim(outcome, result, how))
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::{EndKind, Run, TriggerEnd};
+use crate::drill::scenario::History;
 
 /// A moment in a job's life that has triggers of its own, such as a subscription's renewal.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -163,6 +164,19 @@ impl Run {
             .changes
             .retain(|change| self.stage_of_try(change.try_index) <= stage);
         Cow::Owned(part)
+    }
+
+    /// Returns it as a job of several triggers: the one with this name that has set it off, and each webhook that was sent by itself.
+    pub(crate) fn with_webhooks_as_triggers(mut self, name: &str) -> Self {
+        self.triggers.iter_mut().for_each(|one| one.kind = TriggerKind::Event);
+        // It is the last in the list, so the webhooks keep their indexes.
+        self.tries[0].trigger = Some(self.triggers.len());
+        self.triggers.push(JobTrigger::new(0, TriggerKind::Main, name, ""));
+        self.stages.push(Stage {
+            is_last: true,
+            ..Stage::default()
+        });
+        self.with_history(History::default())
     }
 
     /// Returns whether a mock has delivered a webhook of this type, and the receiver has accepted it.

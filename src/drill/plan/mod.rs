@@ -12,10 +12,11 @@ use self::obstacles::{NEEDS_CLOCK, impossible, inapplicable};
 use self::reads::distinct_reads;
 pub(crate) use self::recovery::{Recovery, second_faults};
 use super::error::DrillError;
+use super::observed::WebhookDelivery;
 use super::options::DrillOptions;
 use super::scenario::{Applies, Injection, ScenarioName, Subject, scenarios_for};
 use super::verdict::Baseline;
-use super::wording::{counted, distinct};
+use super::wording::counted;
 use crate::ledger::summary::{Action, Transport};
 
 /// The most reads that get a fault.
@@ -90,11 +91,13 @@ impl Plan {
                 "its endpoint fails for this webhook even without a fault",
             );
         }
-        let webhooks = baseline.run.webhooks.iter().filter(|one| one.has_succeeded());
-        if baseline.data.is_some() && distinct(webhooks.map(|one| one.event_id.clone())).len() > 1 {
+        let has_webhooks = baseline.run.webhooks.iter().any(WebhookDelivery::has_succeeded);
+        let are_apart =
+            !baseline.run.has_several_triggers() && baseline.data.iter().any(|data| data.stepwise_run().is_some());
+        if has_webhooks && baseline.data.is_some() && !are_apart {
             plan.omit(
-                "whether two of the mock's webhooks make the same change",
-                "they arrive at once; --stripe-checkout sends them one by one",
+                "whether a webhook of the mock repeats another trigger's change",
+                "they could not be sent one by one",
             );
         }
         if sampled.len() < baseline.calls.len() {

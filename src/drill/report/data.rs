@@ -23,7 +23,14 @@ const REASONS: [(Ignored, &str, &str); 4] = [
 /// Returns the line that qualifies a pass, if the data cannot show everything about the job.
 pub(super) fn caveat(data: &DataBaseline) -> Option<String> {
     let spots: Vec<_> = data.blind_spots().iter().map(name).collect();
-    match spots.as_slice() {
+    let shared: Vec<_> = data.shared_by_two_triggers().keys().map(name).collect();
+    let shared = (!shared.is_empty()).then(|| {
+        format!(
+            "Two triggers each add to {}, and only you know whether that is one thing twice. See Warning.",
+            and(&shared)
+        )
+    });
+    let unseen = match spots.as_slice() {
         [] if data.compared().is_empty() => {
             Some("The job changed nothing in the database that could be compared.".to_owned())
         }
@@ -35,7 +42,11 @@ pub(super) fn caveat(data: &DataBaseline) -> Option<String> {
             "A duplicate in {} would not be seen, because the drill has to ignore that. See Ignored.",
             and(&spots)
         )),
-    }
+    };
+    shared
+        .into_iter()
+        .chain(unseen)
+        .reduce(|one, other| format!("{one} {other}"))
 }
 
 pub(super) fn remarks(outcome: &DrillOutcome) -> Vec<(&'static str, String)> {

@@ -131,7 +131,7 @@ fn shared_field_warnings(outcome: &DrillOutcome) -> impl Iterator<Item = (String
         .flat_map(|data| data.shared_by_two_triggers());
     shared.map(|(field, [one, other])| {
         let text = format!(
-            "{} and {other} each add to {}, but not the same. Check that both are meant.",
+            "{} and {other} each add to {}. Check that both are meant.",
             capitalized(&one),
             data::name(&field)
         );

@@ -225,6 +225,7 @@ impl Execution<'_> {
             Step::Start { job } => _ = self.start(TryReason::First, job),
             Step::Deliver { job, trigger } => self.deliver(job, trigger).await?,
             Step::Redeliver { job, when } => self.redeliver(job, when).await?,
+            Step::DeliverBeforeWebhooks { without } => self.deliver_before_webhooks(without).await?,
             Step::ResendWebhooks => self.resend_webhooks().await?,
             Step::Advance(time) => self.advance(time).await?,
             Step::Restart => self.restart_app().await?,

@@ -119,7 +119,7 @@ pub(crate) async fn baseline(
     session.argument_trials().complete(&mut baseline);
     model::check_baseline(options, &baseline).map_err(|error| explained(error, &baseline.run))?;
     complete_baseline(options, &mut baseline);
-    trigger_checks::run_without_suspects(session, &mut baseline, pace).await?;
+    trigger_checks::compare_triggers(session, &mut baseline, pace).await?;
     let may_hide_queue = !(options.is_self_contained() || options.traits().is_hosted() || baseline.calls.is_empty());
     if !baseline.is_async && may_hide_queue {
         baseline.is_async = ends_early(session, &baseline, pace).await?;

@@ -3,32 +3,61 @@
 use super::executor::play;
 use super::session::{Pace, Session};
 use crate::drill::error::DrillError;
-use crate::drill::observed::{Run, TriggerKind};
+use crate::drill::observed::{Run, TriggerKind, WebhookDelivery};
 use crate::drill::options::DrillOptions;
 use crate::drill::scenario::{History, Order, Step};
 use crate::drill::verdict::Baseline;
 use crate::drill::wording::distinct;
 
-/// Runs the job without each trigger that moves a number as another one does. That shows whether the two moves add up.
-pub(super) async fn run_without_suspects(
+/// Makes the runs that show whether two triggers change the data in the same way.
+pub(super) async fn compare_triggers(
     session: &Session<'_>,
     baseline: &mut Baseline,
     pace: Pace,
 ) -> Result<(), DrillError> {
-    for trigger in baseline
-        .data
-        .as_ref()
-        .map(|data| data.suspected_triggers())
-        .unwrap_or_default()
-    {
-        let steps = vec![Step::Arrange(Order::Without(trigger)), Step::deliver(0), Step::Sweep];
-        let run = play(session, baseline, History { steps }.into(), pace).await?;
-        baseline
-            .data
-            .iter_mut()
-            .for_each(|data| data.add_run_without(trigger, &run));
+    let Some(mut data) = baseline.data.clone() else {
+        return Ok(());
+    };
+    let has_several = baseline.run.has_several_triggers();
+    if !has_several && let Some(run) = webhooks_one_by_one(session, baseline, None, pace).await? {
+        data.set_stepwise_run(&run);
     }
+    // A run without a trigger that moves a number as another one does shows whether the two moves add up.
+    for trigger in data.suspected_triggers() {
+        let run = if has_several {
+            let steps = vec![Step::Arrange(Order::Without(trigger)), Step::deliver(0), Step::Sweep];
+            Some(play(session, baseline, History { steps }.into(), pace).await?)
+        } else {
+            webhooks_one_by_one(session, baseline, Some(trigger), pace).await?
+        };
+        run.iter().for_each(|run| data.add_run_without(trigger, run));
+    }
+    baseline.data = Some(data);
     Ok(())
+}
+
+/// Runs the job, and then sends the webhooks that the mock has for it one by one. Returns None if they cannot be kept apart.
+async fn webhooks_one_by_one(
+    session: &Session<'_>,
+    baseline: &Baseline,
+    without: Option<usize>,
+    pace: Pace,
+) -> Result<Option<Run>, DrillError> {
+    let target = session.options.traits();
+    let has_webhooks = baseline.run.webhooks.iter().any(WebhookDelivery::has_succeeded);
+    // The rule that keeps them back would also drop those of another client.
+    if !has_webhooks || target.is_hosted() || session.recorder.lock().has_neighbours() {
+        return Ok(None);
+    }
+    let steps = vec![
+        Step::Arrange(Order::WithoutWebhooks),
+        Step::DeliverBeforeWebhooks { without },
+        Step::Sweep,
+    ];
+    let run = play(session, baseline, History { steps }.into(), pace).await?;
+    let is_apart =
+        run.failure.is_none() && run.final_error().is_none() && run.tries.iter().all(|one| !one.is_simultaneous);
+    Ok(is_apart.then(|| run.with_webhooks_as_triggers(&target.name)))
 }
 
 /// Returns an error if a run without a fault has sent nothing, or if one of its triggers has failed on every try.

@@ -22,6 +22,8 @@ pub(crate) enum Step {
     Arrange(Order),
     /// The mocks send the webhooks of the run again.
     ResendWebhooks,
+    /// Sets off the job while its webhooks are dropped, and then sends them one by one, except the one with this index.
+    DeliverBeforeWebhooks { without: Option<usize> },
     /// Delivers the event of a job, and goes on to the next step at once.
     Start { job: usize },
     /// Sets off a job, and waits until all work has ended.
@@ -124,6 +126,7 @@ impl Step {
         match self {
             Self::Fault(Fault { job, .. }) | Self::Start { job } => Some(job),
             Self::Deliver { job, .. } | Self::Redeliver { job, .. } => Some(job),
+            Self::DeliverBeforeWebhooks { .. } => Some(0),
             Self::Arrange(_) | Self::ResendWebhooks | Self::Advance(_) | Self::Restart | Self::Sweep => None,
         }
     }
@@ -280,6 +283,7 @@ impl fmt::Display for Step {
             }
             Self::Arrange(order) => write!(f, "order {order:?}"),
             Self::ResendWebhooks => f.write_str("resend webhooks"),
+            Self::DeliverBeforeWebhooks { .. } => write!(f, "deliver job {job}, then its webhooks"),
             Self::Start { .. } => write!(f, "start job {job}"),
             Self::Deliver { trigger, .. } => write!(f, "deliver job {job} by {trigger:?}"),
             Self::Redeliver { when, .. } => write!(f, "redeliver job {job} {when:?}"),

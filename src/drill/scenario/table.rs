@@ -168,6 +168,7 @@ const fn row(
             },
             Step::Arrange(_)
             | Step::ResendWebhooks
+            | Step::DeliverBeforeWebhooks { .. }
             | Step::Deliver { .. }
             | Step::Advance(_)
             | Step::Restart

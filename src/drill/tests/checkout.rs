@@ -15,10 +15,10 @@ use crate::drill::scenario::{History, Order, ScenarioName, Step};
 use crate::drill::verdict::Baseline;
 use crate::drill::verdict::data::DataBaseline;
 
-const PAID: &str = "invoice.paid";
-const COMPLETED: &str = "checkout.session.completed";
+pub(super) const PAID: &str = "invoice.paid";
+pub(super) const COMPLETED: &str = "checkout.session.completed";
 const UPDATED: &str = "customer.subscription.updated";
-const DELETED: &str = "customer.subscription.deleted";
+pub(super) const DELETED: &str = "customer.subscription.deleted";
 const RETURN: &str = "/thanks";
 const STAGES: [(&str, &[&str]); 4] = [
     ("the buyer pays", &[PAID, COMPLETED, RETURN]),
@@ -28,19 +28,19 @@ const STAGES: [(&str, &[&str]); 4] = [
 ];
 
 /// A trigger as its handler sees it.
-struct Arrival<'a> {
-    name: &'a str,
-    user: &'a str,
-    event_id: String,
-    object_id: String,
+pub(super) struct Arrival<'a> {
+    pub(super) name: &'a str,
+    pub(super) user: &'a str,
+    pub(super) event_id: String,
+    pub(super) object_id: String,
     /// The stage that the trigger belongs to, and the one in which it arrives.
-    stage: usize,
+    pub(super) stage: usize,
     current_stage: usize,
     /// The subjects of the emails that the handler sends.
-    emails: Vec<String>,
+    pub(super) emails: Vec<String>,
 }
 
-type Handler<'h> = &'h dyn Fn(&mut Tables, &mut Arrival<'_>);
+pub(super) type Handler<'h> = &'h dyn Fn(&mut Tables, &mut Arrival<'_>);
 
 fn play(handler: Handler<'_>, tables: &mut Tables, number: u64, history: History) -> Run {
     let mut run = run(number).with_history(history);
@@ -99,7 +99,7 @@ fn play(handler: Handler<'_>, tables: &mut Tables, number: u64, history: History
     run
 }
 
-fn drill(handler: Handler<'_>) -> DrillOutcome {
+pub(super) fn drill(handler: Handler<'_>) -> DrillOutcome {
     let tables = &mut Tables::default();
     let plain: Vec<_> = (1..5)
         .map(|number| play(handler, tables, number, History::default()))
@@ -134,7 +134,7 @@ fn drill(handler: Handler<'_>) -> DrillOutcome {
 
 /// Checks the verdict, and the scenarios of the first finding.
 #[track_caller]
-fn expect(handler: Handler<'_>, verdict: &str, scenarios: &[&str]) -> Value {
+pub(super) fn expect(handler: Handler<'_>, verdict: &str, scenarios: &[&str]) -> Value {
     let report = report::json(&drill(handler));
     let found = report["findings"][0]["scenarios"]
         .as_array()
@@ -145,7 +145,7 @@ fn expect(handler: Handler<'_>, verdict: &str, scenarios: &[&str]) -> Value {
 }
 
 /// Inserts a key into a table of claims, and returns whether it is new.
-fn claim(tables: &mut Tables, key: &str) -> bool {
+pub(super) fn claim(tables: &mut Tables, key: &str) -> bool {
     let is_new = !tables
         .0
         .get("claims")
@@ -156,127 +156,8 @@ fn claim(tables: &mut Tables, key: &str) -> bool {
     is_new
 }
 
-fn is_new_payment_event(tables: &mut Tables, one: &Arrival<'_>) -> bool {
+pub(super) fn is_new_payment_event(tables: &mut Tables, one: &Arrival<'_>) -> bool {
     [PAID, COMPLETED].contains(&one.name) && claim(tables, &one.event_id)
-}
-
-#[test]
-fn two_events_that_each_grant_are_a_duplicate_even_if_the_cancellation_wipes_it() {
-    let report = expect(
-        &|tables, one| {
-            if is_new_payment_event(tables, one) {
-                tables.add("users", "credits", 100);
-            } else if one.name == DELETED {
-                tables.last("users")["credits"] = 0.into();
-            }
-        },
-        "duplicate",
-        &["baseline"],
-    );
-    let (finding, steps) = (&report["findings"][0], report["findings"][0]["history"].to_string());
-    assert_eq!(finding["names"], json!(["db/users/credits:no-fault"]));
-    let places = [PAID, "becomes 100", COMPLETED, "becomes 200"].map(|part| steps.find(part).unwrap());
-    assert!(places.is_sorted(), "{steps}");
-}
-
-#[test]
-fn two_events_that_each_extend_a_date_are_a_duplicate() {
-    let extend: Handler<'_> = &|tables, one| {
-        if is_new_payment_event(tables, one) {
-            let until = tables.last("users")["until"].as_i64().unwrap().max(NOW);
-            tables.last("users")["until"] = (until + 30 * DAY).into();
-        }
-    };
-    expect(extend, "duplicate", &["baseline"]);
-}
-
-#[test]
-fn a_renewals_grant_and_a_total_that_is_set_in_two_steps_are_no_duplicates() {
-    let grant: Handler<'_> = &|tables, one| {
-        if one.name == PAID && claim(tables, &one.object_id) {
-            tables.add("users", "credits", 100);
-        }
-    };
-    expect(grant, "safe", &[]);
-    let raise: Handler<'_> = &|tables, one| {
-        let level = [(PAID, 50), (COMPLETED, 100)]
-            .iter()
-            .find(|(name, _)| *name == one.name)
-            .map_or(0, |(_, level)| *level);
-        let credits = &mut tables.last("users")["credits"];
-        *credits = credits.as_i64().unwrap().max(level).into();
-    };
-    expect(raise, "safe", &[]);
-}
-
-#[test]
-fn two_rows_for_one_payment_are_a_duplicate_unless_they_only_record_what_was_handled() {
-    type NewRow = fn(&Arrival<'_>) -> Value;
-    let rows: [(NewRow, bool); 9] = [
-        (
-            |one| json!({"event": one.event_id, "payload": {"user": one.user, "types": ["card"]}}),
-            false,
-        ),
-        (
-            |one| json!({"user": one.user, "amount": 900, "source": one.name, "event": one.event_id}),
-            true,
-        ),
-        (|one| json!({"user": one.user, "transaction": one.object_id}), true),
-        (
-            |one| json!({"user": one.user, "at": NOW + i64::from(one.name == PAID)}),
-            true,
-        ),
-        (|one| json!({"user": one.user, "event": one.event_id}), false),
-        (|one| json!({"user": one.user, "type": one.name}), false),
-        (|one| json!({"object": one.object_id, "at": NOW}), false),
-        (
-            |one| json!({"user": one.user, "amount": if one.name == PAID { 900 } else { 50 }}),
-            false,
-        ),
-        (
-            |one| json!({"user": one.user, "letter": if one.name == PAID { "receipt" } else { "welcome" }}),
-            false,
-        ),
-    ];
-    for (index, (row, is_duplicate)) in rows.into_iter().enumerate() {
-        let drill = drill(&|tables, one| {
-            if is_new_payment_event(tables, one) {
-                tables.insert("rows", row(one));
-            }
-        });
-        assert_eq!(
-            drill.verdict().is_failure(),
-            is_duplicate,
-            "row {index}: {:#}",
-            report::json(&drill)
-        );
-    }
-}
-
-#[test]
-fn one_receipt_from_two_events_is_a_duplicate_but_not_a_welcome_or_a_renewals_receipt() {
-    type Subject = fn(&Arrival<'_>) -> String;
-    let subjects: [(Subject, bool); 3] = [
-        (|one| format!("Receipt {}", one.user), true),
-        (|one| format!("Receipt for {}", one.object_id), true),
-        (
-            |one| format!("{} {}", if one.name == PAID { "Receipt" } else { "Welcome" }, one.user),
-            false,
-        ),
-    ];
-    for (index, (subject, is_duplicate)) in subjects.into_iter().enumerate() {
-        let drill = drill(&|tables, one| {
-            if is_new_payment_event(tables, one) {
-                one.emails.push(subject(one));
-            }
-        });
-        assert_eq!(
-            drill.verdict().is_failure(),
-            is_duplicate,
-            "subject {index}: {:#}",
-            report::json(&drill)
-        );
-    }
 }
 
 #[test]
@@ -353,59 +234,4 @@ fn a_late_renewal_may_grant_its_credits_but_not_bring_back_the_plan() {
         };
         expect(handler, verdict, scenarios);
     }
-}
-
-#[test]
-fn one_amount_with_two_descriptions_is_inconclusive_and_two_amounts_get_a_warning() {
-    let ledger: Handler<'_> = &|tables, one| {
-        if is_new_payment_event(tables, one) {
-            let reason = if one.name == PAID {
-                "Monthly credits"
-            } else {
-                "Subscription started"
-            };
-            tables.insert("ledger", json!({"user": one.user, "amount": 100, "reason": reason}));
-        }
-    };
-    let report = expect(ledger, "inconclusive", &["baseline"]);
-    assert_eq!(report["findings"][0]["assume"], "--assume repeatable=ledger");
-    let bonus: Handler<'_> = &|tables, one| {
-        if is_new_payment_event(tables, one) {
-            tables.add("users", "credits", if one.name == PAID { 100 } else { 120 });
-        }
-    };
-    let warning = &expect(bonus, "safe", &[])["warnings"][0]["text"];
-    assert!(
-        warning
-            .as_str()
-            .is_some_and(|text| text.contains("users.credits") && text.contains(COMPLETED)),
-        "{warning}"
-    );
-}
-
-#[test]
-fn a_purchase_may_keep_the_id_of_whichever_object_comes_first() {
-    let handler: Handler<'_> = &|tables, one| {
-        if [PAID, COMPLETED].contains(&one.name) && claim(tables, &format!("{} {}", one.user, one.stage)) {
-            tables.insert("purchases", json!({"user": one.user, "reference": one.object_id}));
-        }
-    };
-    expect(handler, "safe", &[]);
-}
-
-#[test]
-fn a_state_that_two_events_advance_step_by_step_is_no_duplicate() {
-    let drill = drill(&|tables, one| {
-        let state = &mut tables.last("users")["credits"];
-        match (one.name, state.as_i64()) {
-            (PAID, Some(0)) => *state = 1.into(),
-            (COMPLETED, Some(1)) => *state = 2.into(),
-            _ => {}
-        }
-    });
-    assert!(
-        drill.result(ScenarioName::BASELINE).is_none(),
-        "{:#}",
-        report::json(&drill)
-    );
 }

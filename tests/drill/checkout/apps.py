@@ -1,6 +1,7 @@
 """Small shops, each with a flawed and a safe variant, or with a record of what the drill has sent."""
 
 import json
+import time
 from functools import partial
 
 from shop import Shop, at_most_once, claim, mail, serve, sql, stripe, transaction, user_of
@@ -178,6 +179,33 @@ class OwnWebhook(Shop):
         else:
             self.seen.add(event["id"])
             return 500
+
+
+class TwoOwnWebhooks(Shop):
+    """Pays at /order. The variant names what grants the credits, each behind a claim of its own."""
+
+    subscribed = ["charge.succeeded", "payment_intent.succeeded"]
+
+    def post_order(self, body, headers):
+        user = body["order"]
+        form = {"amount": 900, "currency": "usd", "payment_method": "pm_card_visa", "payment_method_types[0]": "card"}
+        payment = stripe("payment_intents", {**form, "confirm": "true", "metadata[user]": user}, user)["id"]
+        if self.variant in ("order", "one_claim"):
+            grant_once(payment, user)
+        elif self.variant == "steps":
+            sql("UPDATE users SET credits = 1 WHERE id = ? AND credits = 0", user)
+        elif self.variant == "waits":
+            while not sql("SELECT 1 FROM claims WHERE id = ?", payment):
+                time.sleep(0.05)
+
+    def webhook(self, event, item):
+        is_charge, user = event["type"] == "charge.succeeded", user_of(item)
+        if self.variant in ("one_claim", "waits"):
+            grant_once(item.get("payment_intent") or item["id"], user)
+        elif self.variant == "steps":
+            sql("UPDATE users SET credits = 2 WHERE id = ?", user)
+        elif self.variant == "webhooks" or is_charge:
+            grant_once(event["id"], user)
 
 
 class Broken(Shop):

@@ -197,6 +197,15 @@ def own_webhook(variant, verdict, failing, credits, case):
     assert "webhook-again" in tried(report) and case.credits() == credits, (report["cells"], case.credits())
 
 
+def two_own_webhooks(variant, triggers, credits, case):
+    flags = [f"{case.origin}/order", *ORDER, *case.setup("sign-up"), *case.app("TwoOwnWebhooks", variant), *DATABASE]
+    verdict, failing = ("duplicate", "baseline") if triggers else ("safe", "")
+    report = case.expect(verdict, failing, *flags, *only("webhook-again"))
+    assert max(case.credits()) == credits, case.credits()
+    story = json.dumps([finding["history"] for finding in report["findings"]])
+    assert all(part in story for part in triggers), story
+
+
 def retried_webhook(case):
     """The order succeeds, so only the webhook's retry can send the second receipt."""
     app = case.app("UnguardedWebhook", "flawed", "incidents.py")
@@ -257,6 +266,10 @@ def cases():
         yield "a whole drill passes one claim for the webhook and the page", partial(shop, "OneGrant", "both", "", "safe", "")
         yield "a webhook is overtaken during its read", partial(overtaken, "both")
         yield "a claim holds while a trigger is overtaken", partial(overtaken, "claim")
+        yield "one claim holds for the order and its webhooks", partial(two_own_webhooks, "one_claim", [], 60)
+        yield "a state may advance with the order and its webhook", partial(two_own_webhooks, "steps", [], 2)
+        yield "an order may wait for its webhooks", partial(two_own_webhooks, "waits", [], 60)
+        yield "the order and its webhook each grant", partial(two_own_webhooks, "order", ["/order", "charge.succeeded"], 120)
         yield "a fetched status survives old events", partial(old_events, "fetches", "")
         yield "one claim ends the race with the return page", partial(race, "repaired", "safe", "", DATABASE)
         for way in ("a request", "a command", "a table"):
@@ -279,6 +292,8 @@ def cases():
     for way in ("a request", "a command", "a table"):
         yield f"--also as {way} grants again", partial(also, way, "two_claims")
     yield "the mock's own webhook is repeated", partial(own_webhook, "unguarded", "duplicate", "webhook-again", {60, 120})
+    both = ["charge.succeeded", "payment_intent.succeeded"]
+    yield "two of the mock's own webhooks each grant", partial(two_own_webhooks, "webhooks", both, 120)
     yield "the mock's own webhook is retried after a fault", retried_webhook
     yield "the mock's own webhook is retried when it is refused once", partial(own_webhook, "refuses_first", "safe", "", {60})
     yield "a setup without a session is refused", partial(broken, "buy", ["--setup", "no price is configured"])

@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use futures_util::StreamExt as _;
 use http::Method;
 use serde_json::json;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::stages::RETRIES;
-use super::{Execution, Interruption, POLL};
+use super::{CAREFUL_QUIET, Execution, Interruption, POLL};
 use crate::client::ClientError;
-use crate::drill::observed::{EndKind, JobTrigger, TriggerEnd, TriggerKind, TryReason, WebhookDelivery, created_ids};
+use crate::drill::observed::{
+    EndKind, JobTrigger, TriggerEnd, TriggerKind, Try, TryReason, WebhookDelivery, created_ids,
+};
 use crate::drill::runner::session::Session;
 use crate::drill::scenario::Order;
 use crate::drill::target::Started;
@@ -60,6 +63,41 @@ impl Execution<'_> {
         Ok(())
     }
 
+    /// Lets the job end without its webhooks, and then sends each by itself. That shows what each of them changes.
+    pub(super) async fn deliver_before_webhooks(&mut self, without: Option<usize>) -> Result<(), Interruption> {
+        self.start(TryReason::First, 0);
+        let patience = self.baseline.run.took * 2 + CAREFUL_QUIET;
+        if let Ok(Some((index, end))) = timeout(patience, self.running.next()).await {
+            self.note_end(index, end).await?;
+            self.settle(false).await?;
+        }
+        if let Some(rule) = self.webhook_rule.take() {
+            self.session.rules.release(&self.session.options.client, &rule).await?;
+        }
+        self.session.recorder.catch_up().await?;
+        self.follow_webhooks().await?;
+        let dropped = self
+            .latest_deliveries(|one| !one.has_succeeded() && self.baseline.run.has_accepted_webhook(&one.event_type));
+        if !self.running.is_empty() {
+            // The job may be waiting for any of them, so all go at once.
+            for delivery in &dropped {
+                self.start_resending(delivery, TryReason::First).is_simultaneous = true;
+            }
+            return self.settle(false).await;
+        }
+        for (_, delivery) in dropped.iter().enumerate().filter(|(index, _)| Some(*index) != without) {
+            self.resend(delivery, TryReason::First).await?;
+        }
+        for _ in 0..RETRIES {
+            for delivery in
+                self.latest_deliveries(|one| !one.has_succeeded() && self.trigger_for(&one.event_id).is_some())
+            {
+                self.resend(&delivery, TryReason::AfterError).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Plays the retries of the webhooks that have failed, without the hours between them.
     pub(super) async fn retry_failed_webhooks(&mut self) -> Result<(), Interruption> {
         if self.session.options.spec.once || self.run.history.order() == Some(Order::WithoutWebhooks) {
@@ -103,6 +141,16 @@ impl Execution<'_> {
     }
 
     async fn resend(&mut self, delivery: &WebhookDelivery, reason: TryReason) -> Result<(), Interruption> {
+        let known = self.trigger_for(&delivery.event_id);
+        if reason == TryReason::AfterError && known.is_some() && self.retries_of(known) >= RETRIES {
+            return Ok(());
+        }
+        let delay = self.let_time_pass(reason).await?;
+        self.start_resending(delivery, reason).delay = delay;
+        self.settle(false).await
+    }
+
+    fn start_resending(&mut self, delivery: &WebhookDelivery, reason: TryReason) -> &mut Try {
         let index = self.trigger_for(&delivery.event_id).unwrap_or_else(|| {
             let trigger = JobTrigger::new(
                 self.run.last_stage(),
@@ -113,14 +161,10 @@ impl Execution<'_> {
             self.run.triggers.push(trigger);
             self.run.triggers.len() - 1
         });
-        if reason == TryReason::AfterError && self.retries_of(Some(index)) >= RETRIES {
-            return Ok(());
-        }
-        let delay = self.let_time_pass(reason).await?;
         let started = Started::without_processes(resent(self.session, delivery.clone()));
         let started = self.follow(started, reason, 0);
-        (started.trigger, started.delay) = (Some(index), delay);
-        self.settle(false).await
+        started.trigger = Some(index);
+        started
     }
 }
 

@@ -35,8 +35,8 @@ pub(crate) enum DataDoubt {
     AlsoIdle(Field),
     /// A redelivery moves this number again, by another amount. No two jobs move it equally either.
     MovesAgain(Field),
-    /// Two triggers each add a row with the same amount to this table, but with other texts.
-    SameAmountTwice(Field),
+    /// Two triggers each add a row to this table, with the same amount or about the same object. The rows are not equal.
+    RecordedTwice(Field),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -329,7 +329,7 @@ impl DataBaseline {
             });
         let is_expected = !has_calls || !self.named.is_empty() || self.tables.iter().any(|table| table == STATE_TABLE);
         let is_idle = self.compared().is_empty() || (self.has_setup && self.only_records_event());
-        let unclear = unclear.or_else(|| self.same_amount_twice().map(DataDoubt::SameAmountTwice));
+        let unclear = unclear.or_else(|| self.recorded_twice().map(DataDoubt::RecordedTwice));
         unclear.or((is_expected && is_idle).then_some(DataDoubt::NothingToCompare))
     }
 

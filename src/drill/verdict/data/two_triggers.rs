@@ -7,7 +7,10 @@ use super::change::{Edit, Field, Measure, NOW};
 use super::totals::{Total, Totals, totals};
 use super::value::{EVENT, ID, RUN, SETUP};
 use super::{DataBaseline, Difference, Ignored, edits_of_tries};
-use crate::drill::observed::Run;
+use crate::drill::observed::{Run, TriggerKind};
+
+/// How the ids begin that name one purchase: its session, intent, charge, invoice and subscription. A customer or a price has many.
+const PAYMENT_OBJECTS: [&str; 5] = ["cs_", "pi_", "ch_", "in_", "sub_"];
 
 /// The runs that show what each trigger does.
 #[derive(Clone, Debug, Default)]
@@ -47,8 +50,8 @@ struct Repeat {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Likeness {
     Same,
-    /// Rows with the same amount and other texts.
-    SameAmount,
+    /// Rows with the same amount and other texts, or rows about one object of the payment that only fill other columns.
+    SameSubject,
     /// Other amounts, or other rows about the same buyer.
     SamePlace,
 }
@@ -57,12 +60,33 @@ enum Likeness {
 type RowValues<'e> = BTreeSet<(&'e str, &'e str, u64)>;
 
 impl DataBaseline {
+    /// Takes a run that shows what each trigger does, for a job whose plain runs do not.
+    pub(crate) fn set_stepwise_run(&mut self, run: &Run) {
+        self.triggers = TriggerRuns::of(run);
+    }
+
+    pub(crate) fn stepwise_run(&self) -> Option<&Run> {
+        self.triggers.stepwise.as_deref()
+    }
+
     /// Returns the triggers that move a number as a later one does. A run without each shows whether both moves count.
     pub(crate) fn suspected_triggers(&self) -> BTreeSet<usize> {
         let moves = self
             .repeats(Likeness::Same)
-            .filter(|repeat| repeat.key.1 != Measure::Count);
+            .filter(|repeat| repeat.key.1 != Measure::Count && !self.causes_others(repeat.triggers[0]));
         moves.map(|repeat| repeat.triggers[0]).collect()
+    }
+
+    /// Returns whether a trigger has made the mock send the others, so that no run can be without it.
+    fn causes_others(&self, trigger: usize) -> bool {
+        (self.stepwise_run())
+            .is_some_and(|run| run.has_trigger(TriggerKind::Event) && run.triggers[trigger].kind == TriggerKind::Main)
+    }
+
+    /// Returns whether a number may be a state that goes up by one with the job and again with its webhook. No run can show that.
+    fn may_be_state(&self, repeat: &Repeat) -> bool {
+        let is_step = repeat.key.1 == Measure::Number && repeat.once.rise <= 1.0 && repeat.once.fall == 0.0;
+        is_step && self.causes_others(repeat.triggers[0])
     }
 
     pub(crate) fn add_run_without(&mut self, trigger: usize, run: &Run) {
@@ -83,7 +107,11 @@ impl DataBaseline {
             // A state that is stored as a number goes up in steps of one, and each step needs the one before.
             let has_waited = without.is_none() && self.triggers.without.contains_key(&repeat.triggers[0]);
             let is_state = *measure == Measure::Number && has_waited && repeat.once.rise + repeat.once.fall <= 1.0;
-            if adds_up && !is_state && differences.iter().all(|known| known.field != *field) {
+            if adds_up
+                && !is_state
+                && !self.may_be_state(&repeat)
+                && differences.iter().all(|known| known.field != *field)
+            {
                 differences.push(Difference {
                     stage: repeat.stage,
                     triggers: self.phrases(repeat.triggers),
@@ -94,17 +122,16 @@ impl DataBaseline {
         differences
     }
 
-    pub(super) fn same_amount_twice(&self) -> Option<Field> {
-        self.repeats(Likeness::SameAmount).next().map(|repeat| repeat.key.0)
+    pub(super) fn recorded_twice(&self) -> Option<Field> {
+        self.repeats(Likeness::SameSubject).next().map(|repeat| repeat.key.0)
     }
 
-    /// Returns the fields to which two triggers add different things, each with those triggers. That may be one grant in two forms.
+    /// Returns the fields to which two triggers each add, each with those triggers. That may be one grant in two forms.
     pub(crate) fn shared_by_two_triggers(&self) -> BTreeMap<Field, [String; 2]> {
         let (mut shared, reported) = (BTreeMap::new(), self.changed_by_two_triggers());
-        for repeat in self
-            .repeats(Likeness::SamePlace)
-            .filter(|repeat| reported.iter().all(|one| one.field != repeat.key.0))
-        {
+        let steps = self.repeats(Likeness::Same).filter(|repeat| self.may_be_state(repeat));
+        let all = self.repeats(Likeness::SamePlace).chain(steps);
+        for repeat in all.filter(|repeat| reported.iter().all(|one| one.field != repeat.key.0)) {
             if let Some(phrases) = self.phrases(repeat.triggers) {
                 shared.entry(repeat.key.0).or_insert(phrases);
             }
@@ -252,9 +279,19 @@ fn likeness(one: &[&Edit], other: &[&Edit]) -> Option<Likeness> {
         |value: &str| (!amounts.is_empty() || names_buyer) && (value.contains(ID) || value.contains(EVENT));
     match own.symmetric_difference(&theirs).all(|(_, value, _)| may_differ(value)) {
         true if !is_guard => Some(Likeness::Same),
-        false if !amounts.is_empty() && amounts == other_amounts => Some(Likeness::SameAmount),
+        false if !amounts.is_empty() && amounts == other_amounts => Some(Likeness::SameSubject),
+        false if !is_guard && are_parts_of_one_record(one, other) => Some(Likeness::SameSubject),
         _ => (names_buyer || !amounts.is_empty()).then_some(Likeness::SamePlace),
     }
+}
+
+/// Returns whether two rows have the id of one object of the payment, and no column that says what tells them apart.
+fn are_parts_of_one_record(one: &[&Edit], other: &[&Edit]) -> bool {
+    let pairs = one.iter().flat_map(|own| other.iter().map(move |theirs| (own, theirs)));
+    let mut in_both = pairs.filter(|(own, theirs)| own.field == theirs.field);
+    let is_object =
+        |edit: &Edit| edit.value.ends_with(ID) && PAYMENT_OBJECTS.iter().any(|prefix| edit.value.starts_with(prefix));
+    in_both.clone().any(|(own, _)| is_object(own)) && in_both.all(|(own, theirs)| own.result == theirs.result)
 }
 
 fn values<'e>(row: &[&'e Edit]) -> RowValues<'e> {
