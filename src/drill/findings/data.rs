@@ -11,7 +11,7 @@ use crate::drill::acceptance::{Occurrence, slug};
 use crate::drill::assumption::Assumed;
 use crate::drill::observed::{STATE_TABLE, TryReason};
 use crate::drill::outcome::DrillOutcome;
-use crate::drill::scenario::{Injection, ScenarioName};
+use crate::drill::scenario::{Injection, Order, ScenarioName};
 use crate::drill::verdict::data::{DataBaseline, DataDoubt, Difference, Field, Measure};
 use crate::drill::verdict::{Loss, ScenarioResult, Verdict};
 use crate::drill::wording::{and, distinct, shortened};
@@ -89,6 +89,9 @@ fn finding(outcome: &DrillOutcome, verdict: Verdict, mut cases: Vec<Case<'_>>) -
     let order = example.run.history.order();
     let title = match first.verdict {
         _ if first.triggers.is_some() => format!("Two triggers of one {} each change {fields}", outcome.event),
+        Verdict::Diverged if order == Some(Order::ReturnAgain) => {
+            format!("The buyer's return changes {fields} after the cancellation")
+        }
         Verdict::Diverged if example.run.history.has_old_events() => {
             format!("An old event changes {fields} after the cancellation")
         }

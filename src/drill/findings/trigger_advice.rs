@@ -56,7 +56,10 @@ pub(super) fn for_data(outcome: &DrillOutcome, result: &ScenarioResult, verdict:
     let has_events = result.run.has_trigger(TriggerKind::Event);
     match result.run.history.order() {
         None => (result.run.history.is_baseline() && result.run.has_several_triggers()).then(claim),
-        Some(Order::OldEventsAgain) if verdict == Verdict::Duplicate => None,
+        Some(Order::OldEventsAgain | Order::ReturnAgain) if verdict == Verdict::Duplicate => None,
+        Some(Order::ReturnAgain) => Some(
+            "A Checkout Session stays paid after its subscription has ended, and its link still works. Fetch the current subscription from Stripe and act on its status.".to_owned(),
+        ),
         Some(Order::Together | Order::Overtaking { .. } | Order::Reversed) if verdict == Verdict::Duplicate => {
             Some(claim())
         }
@@ -91,12 +94,7 @@ pub(super) fn for_call(outcome: &DrillOutcome, result: &ScenarioResult, duplicat
         false => "insert a row under a unique key before the call",
     };
     // A repeat of one trigger has another cause, even if a different one made the call first.
-    let is_first_delivery = !result.name.has_number()
-        && (result.run.history.is_baseline()
-            || result
-                .run
-                .history
-                .order()
-                .is_some_and(|order| order != Order::OldEventsAgain));
+    let is_first_delivery =
+        !result.name.has_number() && (result.run.history.is_baseline() || result.run.history.changes_order());
     (is_shared && is_first_delivery).then(|| one_claim(outcome, result, how))
 }

@@ -31,6 +31,9 @@ pub(crate) fn batches(run: &Run) -> Vec<Batch> {
         Some(Order::OldEventsAgain) if is_last => {
             again = select(&|one| one.stage < stage && one.kind == TriggerKind::Event)
         }
+        Some(Order::ReturnAgain) if is_last => {
+            again = select(&|one| one.stage < stage && one.kind != TriggerKind::Event)
+        }
         Some(Order::Late(delayed)) if stage == delayed => first.clear(),
         Some(Order::Late(delayed)) if is_last => first.extend(select(&|trigger| trigger.stage == delayed)),
         Some(Order::WithoutReturn) => first.retain(|index| kind(index) != TriggerKind::Return),

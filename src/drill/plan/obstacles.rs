@@ -68,6 +68,10 @@ fn lacks(options: &DrillOptions, baseline: &Baseline, needs: Needs) -> Option<&'
             run.has_trigger(TriggerKind::Return),
             "it needs --stripe-checkout with a return page on the application's origin",
         ),
+        Needs::StagesAndReturn => (
+            run.stages.len() > 1 && (run.has_trigger(TriggerKind::Return) || !options.also.is_empty()),
+            "it needs --stripe-checkout with a subscription, and a return page or --also",
+        ),
         Needs::MockEvents => (
             options.traits().has_mock_events,
             "it needs --stripe-checkout or --stripe-event",

@@ -132,7 +132,7 @@ pub(super) fn narrow_table(outcome: &DrillOutcome) -> Table {
         let is_basic = |other: &Scenario| !other.is_extended && other.column == scenario.column;
         if scenario
             .needs
-            .is_some_and(|needs| matches!(needs, Needs::SeveralTriggers | Needs::Stages))
+            .is_some_and(|needs| matches!(needs, Needs::SeveralTriggers | Needs::Stages | Needs::StagesAndReturn))
         {
             OTHER
         } else if !scenario.is_extended || SCENARIOS.iter().any(is_basic) {

@@ -61,6 +61,8 @@ pub(crate) enum Order {
     Reversed,
     /// After the last stage, the events of all earlier ones come again.
     OldEventsAgain,
+    /// After the last stage, the triggers that are no events come again, such as the buyer's return.
+    ReturnAgain,
     /// The events of the stage with this index come only after the last.
     Late(usize),
     WithoutReturn,
@@ -228,7 +230,17 @@ impl History {
     }
 
     pub(crate) fn has_old_events(&self) -> bool {
-        matches!(self.order(), Some(Order::OldEventsAgain | Order::Late(_)))
+        self.repeats_old_triggers() || self.delayed_stage().is_some()
+    }
+
+    /// Returns whether every trigger comes in its usual place, and some come again after the last stage.
+    pub(crate) fn repeats_old_triggers(&self) -> bool {
+        matches!(self.order(), Some(Order::OldEventsAgain | Order::ReturnAgain))
+    }
+
+    /// Returns whether a trigger first comes in another place than in the baseline, or never.
+    pub(crate) fn changes_order(&self) -> bool {
+        self.order().is_some() && !self.repeats_old_triggers()
     }
 
     /// Returns whether a trigger never arrives.

@@ -63,6 +63,8 @@ pub(crate) enum Needs {
     /// A later stage, in which an event of an earlier one is out of date.
     Stages,
     ReturnPage,
+    /// A later stage, and a return page or another trigger that is no event.
+    StagesAndReturn,
     /// Events that a mock makes and the drill sends.
     MockEvents,
     /// Webhooks that a mock sends by itself.

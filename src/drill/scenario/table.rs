@@ -72,6 +72,8 @@ pub(crate) static SCENARIOS: &[Scenario] = {
             &[Arrange(Order::Late(CHANGE)), DELIVER]).needs(Needs::Stages),
         row("renewal-late", "other order", Event, "a renewal's events first arrive after the cancellation",
             &[Arrange(Order::Late(RENEWAL)), DELIVER]).needs(Needs::Stages),
+        row("return-again", "other order", Event, "the buyer returns again after the cancellation",
+            &[Arrange(Order::ReturnAgain), DELIVER]).needs(Needs::StagesAndReturn),
         row("second-event", "event again", Event, "Stripe sends a second Event for the same object",
             &[DELIVER, Step::Deliver { job: 0, trigger: Trigger::SecondEvent }]).needs(Needs::MockEvents),
         row("hang", "timeout", ANY_CALL, "the response to {call} does not come",

@@ -198,6 +198,12 @@ impl Target for CheckoutTarget {
         summary
             .omitted
             .extend(seen.no_return.clone().map(|why| ("the buyer's return".to_owned(), why)));
+        let other_payments =
+            "a second checkout by the same buyer, another price, a failed renewal, a refund or a dispute";
+        summary.omitted.push((
+            other_payments.to_owned(),
+            "the drill has no scenario for these".to_owned(),
+        ));
         if let Some(redirect) = seen.return_ends_at.as_ref().filter(|text| !text.is_empty()) {
             let text = format!("{redirect}. If that is a login, let --setup print the buyer's `Cookie:` line.");
             summary.remarks.push(("Return page", text));

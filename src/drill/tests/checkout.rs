@@ -117,6 +117,7 @@ pub(super) fn drill(handler: Handler<'_>) -> DrillOutcome {
         "old-event-again",
         "old-event-late",
         "renewal-late",
+        "return-again",
         "no-return",
     ]
     .into_iter()
@@ -231,6 +232,17 @@ fn a_late_renewal_may_grant_its_credits_but_not_bring_back_the_plan() {
                 tables.last("users")["credits"] = 0.into();
                 tables.last("users")["status"] = "canceled".into();
             }
+        };
+        expect(handler, verdict, scenarios);
+    }
+}
+
+#[test]
+fn the_return_page_must_not_bring_back_a_cancelled_plan() {
+    for (asks_provider, verdict, scenarios) in [(false, "diverged", &["return-again"][..]), (true, "safe", &[])] {
+        let handler: Handler<'_> = &|tables, one| {
+            let has_ended = one.current_stage == 3 && (asks_provider || one.name != RETURN);
+            tables.last("users")["status"] = if has_ended { "canceled" } else { "active" }.into();
         };
         expect(handler, verdict, scenarios);
     }

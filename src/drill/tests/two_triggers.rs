@@ -205,7 +205,7 @@ fn two_rows_about_one_subscription_are_inconclusive_unless_a_column_tells_them_a
                 if claim(tables, &one.event_id) {
                     tables.insert(
                         "rows",
-                        json!({"object": format!("{prefix}_{}x00000", one.user), column: text}),
+                        json!({"id": format!("row_{}", &one.event_id[4..]), "object": format!("{prefix}_{}x00000", one.user), column: text}),
                     );
                 }
             }

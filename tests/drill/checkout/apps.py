@@ -104,6 +104,28 @@ class Plan(Shop):
                     run("UPDATE users SET status = ? WHERE id = ?", item["status"], user_of(item))
 
 
+class PlanOnReturn(Shop):
+    """The webhook keeps the current status. The return page sets it too: to active if the session is `paid`, or as it `fetches` it."""
+
+    mode = "subscription"
+
+    def store(self, subscription_id):
+        with transaction() as run:
+            current = stripe(f"subscriptions/{subscription_id}")
+            run("UPDATE users SET status = ? WHERE id = ?", current["status"], user_of(current))
+
+    def webhook(self, event, item):
+        if event["type"].startswith("customer.subscription."):
+            self.store(item["id"])
+
+    def returned(self, session_id, headers):
+        session = stripe(f"checkout/sessions/{session_id}")
+        if self.variant == "fetches":
+            self.store(session["subscription"])
+        elif session["payment_status"] == "paid":
+            sql("UPDATE users SET status = 'active' WHERE id = ?", user_of(session))
+
+
 class PlanWithCredits(Plan):
     """Also grants credits once for each invoice."""
 

@@ -123,6 +123,13 @@ def old_events(variant, failing, case):
     assert statuses == ({"canceled", "active"} if failing else {"canceled"}), statuses
 
 
+def old_return(variant, failing, case):
+    types = ["--event-types", "customer.subscription.*"]
+    shop("PlanOnReturn", variant, "return-again", "diverged" if failing else "safe", failing, case, *types)
+    statuses = case.values("SELECT status FROM users")
+    assert statuses == ({"canceled", "active"} if failing else {"canceled"}), statuses
+
+
 def lost(variant, name, case):
     report = judged(case.folder, "lost", *case.checkout(), *case.app("OneGrant", variant), *DATABASE, *only(name), *SHORT)
     assert [cell["fault"] for cell in report["cells"] if cell["verdict"] == "lost"] == [name], report["cells"]
@@ -270,6 +277,7 @@ def cases():
         yield "a state may advance with the order and its webhook", partial(two_own_webhooks, "steps", [], 2)
         yield "an order may wait for its webhooks", partial(two_own_webhooks, "waits", [], 60)
         yield "the order and its webhook each grant", partial(two_own_webhooks, "order", ["/order", "charge.succeeded"], 120)
+        yield "a fetched status survives the buyer's second return", partial(old_return, "fetches", "")
         yield "a fetched status survives old events", partial(old_events, "fetches", "")
         yield "one claim ends the race with the return page", partial(race, "repaired", "safe", "", DATABASE)
         for way in ("a request", "a command", "a table"):
@@ -277,6 +285,7 @@ def cases():
     yield "a welcome, a log of events and a renewal are no duplicates", partial(careful, "redelivered-later")
     yield "old events revive a cancelled plan", partial(old_events, "copies", "old-event-again old-event-late")
     yield "only a late event revives a plan if events are claimed", partial(old_events, "new_events", "old-event-late")
+    yield "the buyer's second return revives a cancelled plan", partial(old_return, "paid", "return-again")
     yield "events have the application's API version, and another subscription does not age", version_and_clock
     yield "by default, a second Event is a warning and no-webhook does not run", default_scenarios
     yield "the return page races the webhook", partial(race, "claims_events", "duplicate", "together", [])

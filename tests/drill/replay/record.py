@@ -30,6 +30,7 @@ CHECKOUT_SCENARIOS = [
     "old-event-again",
     "old-event-late",
     "renewal-late",
+    "return-again",
     "no-return",
     "no-webhook",
     "second-event",

@@ -82,8 +82,7 @@ impl Difference {
         let is_refused = faults().any(Injection::is_refusal);
         let has_failed = faults().any(|kind| kind != Injection::Align) || run.history.leaves_out_trigger();
         let order = run.history.order();
-        let has_other_events =
-            run.has_try(TryReason::SecondEvent) || order.is_some_and(|order| order != Order::OldEventsAgain);
+        let has_other_events = run.has_try(TryReason::SecondEvent) || run.history.changes_order();
         let is_marker = baseline.is_marker(&self.field.table) && !baseline.is_named(&self.field);
         let verdict = match self.found.excess(usual, measure) {
             _ if self.found.equals(usual, measure) => return None,

@@ -291,7 +291,10 @@ fn are_parts_of_one_record(one: &[&Edit], other: &[&Edit]) -> bool {
     let mut in_both = pairs.filter(|(own, theirs)| own.field == theirs.field);
     let is_object =
         |edit: &Edit| edit.value.ends_with(ID) && PAYMENT_OBJECTS.iter().any(|prefix| edit.value.starts_with(prefix));
-    in_both.clone().any(|(own, _)| is_object(own)) && in_both.all(|(own, theirs)| own.result == theirs.result)
+    in_both
+        .clone()
+        .any(|(own, theirs)| is_object(own) && own.result == theirs.result)
+        && in_both.all(|(own, theirs)| values(&[own]) == values(&[theirs]))
 }
 
 fn values<'e>(row: &[&'e Edit]) -> RowValues<'e> {
