@@ -54,6 +54,9 @@ impl FurtherTrigger {
         let table = Table::deserialize(value).map_err(|error| format!("is wrong: {error}"))?;
         match table {
             Table {
+                command: Some(command), ..
+            } if command.trim().is_empty() => Err("has an empty `command`; give one, or a `target`".to_owned()),
+            Table {
                 target: None,
                 request: None,
                 data: None,
@@ -114,5 +117,6 @@ mod tests {
         );
         assert!(parse(r#"{"url": "http://a/b"}"#).unwrap_err().contains("`target`"));
         assert!(parse(r#"{"command": "a", "data": "b"}"#).unwrap_err().contains("alone"));
+        assert!(parse(r#"{"command": " "}"#).unwrap_err().contains("empty"));
     }
 }

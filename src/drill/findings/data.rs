@@ -89,7 +89,7 @@ fn finding(outcome: &DrillOutcome, verdict: Verdict, mut cases: Vec<Case<'_>>) -
     let order = example.run.history.order();
     let title = match first.verdict {
         _ if first.triggers.is_some() => format!("Two triggers of one {} each change {fields}", outcome.event),
-        Verdict::Diverged if order == Some(Order::ReturnAgain) => {
+        Verdict::Diverged | Verdict::Duplicate if order == Some(Order::ReturnAgain) => {
             format!("The buyer's return changes {fields} after the cancellation")
         }
         Verdict::Diverged if example.run.history.has_old_events() => {
@@ -275,7 +275,7 @@ pub(super) fn for_doubt(outcome: &DrillOutcome, doubt: &DataDoubt) -> Advice {
         }
         DataDoubt::RecordedTwice(field) => {
             let why = format!(
-                "Without a fault, two triggers of one {} each add a row to {}, with the same amount or the same id. The rows differ otherwise, so only you know whether both are meant.",
+                "Without a fault, two triggers of one {} each add a row to {} for the same amount or the same payment. The rows are not equal, so only you know whether both are meant.",
                 outcome.event,
                 name(field)
             );

@@ -39,10 +39,11 @@ impl Difference {
                 .into_iter()
                 .map(|(verb, amount)| format!("{verb} {amount}"))
                 .collect();
-            if parts.is_empty() {
-                "does not change".to_owned()
-            } else {
-                parts.join(" and ")
+            match (parts.is_empty(), self.stage) {
+                (false, _) => parts.join(" and "),
+                (true, 0) => "does not change".to_owned(),
+                // A later stage may have taken a change back.
+                (true, _) => "ends as it began".to_owned(),
             }
         })
     }

@@ -56,9 +56,9 @@ pub(super) fn for_data(outcome: &DrillOutcome, result: &ScenarioResult, verdict:
     let has_events = result.run.has_trigger(TriggerKind::Event);
     match result.run.history.order() {
         None => (result.run.history.is_baseline() && result.run.has_several_triggers()).then(claim),
-        Some(Order::OldEventsAgain | Order::ReturnAgain) if verdict == Verdict::Duplicate => None,
+        Some(Order::OldEventsAgain) if verdict == Verdict::Duplicate => None,
         Some(Order::ReturnAgain) => Some(
-            "A Checkout Session stays paid after its subscription has ended, and its link still works. Fetch the current subscription from Stripe and act on its status.".to_owned(),
+            "A Checkout Session stays paid after its subscription has ended, and its link still works. Fetch the current subscription from Stripe and act on its status. A row that only notes the visit or the ended subscription is harmless.".to_owned(),
         ),
         Some(Order::Together | Order::Overtaking { .. } | Order::Reversed) if verdict == Verdict::Duplicate => {
             Some(claim())

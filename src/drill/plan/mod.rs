@@ -76,6 +76,15 @@ impl Plan {
         if target.tick_interval.or(target.sweep_interval).is_some() && !options.may_advance_clock() {
             plan.omit("the time between two ticks", NEEDS_CLOCK);
         }
+        let has_webhooks = baseline.run.webhooks.iter().any(WebhookDelivery::has_succeeded);
+        let are_apart =
+            !baseline.run.has_several_triggers() && baseline.data.iter().any(|data| data.stepwise_run().is_some());
+        if has_webhooks && baseline.data.is_some() && !are_apart {
+            plan.omit(
+                "whether a webhook of the mock repeats another trigger's change",
+                "they could not be sent one by one",
+            );
+        }
         if !options.spec.only.is_empty() {
             plan.omit("all other scenarios", "left out by --only");
             return Ok(plan);
@@ -89,15 +98,6 @@ impl Plan {
             plan.omit(
                 &webhook.event_type,
                 "its endpoint fails for this webhook even without a fault",
-            );
-        }
-        let has_webhooks = baseline.run.webhooks.iter().any(WebhookDelivery::has_succeeded);
-        let are_apart =
-            !baseline.run.has_several_triggers() && baseline.data.iter().any(|data| data.stepwise_run().is_some());
-        if has_webhooks && baseline.data.is_some() && !are_apart {
-            plan.omit(
-                "whether a webhook of the mock repeats another trigger's change",
-                "they could not be sent one by one",
             );
         }
         if sampled.len() < baseline.calls.len() {

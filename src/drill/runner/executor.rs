@@ -3,6 +3,7 @@
 mod crash;
 mod delivery;
 mod settle;
+mod single_webhooks;
 mod stages;
 mod sweep;
 mod watch;
@@ -218,7 +219,7 @@ impl Execution<'_> {
     async fn play_step(&mut self, step: Step, recovery: Option<&Recovery>) -> Result<(), Interruption> {
         match step {
             Step::Fault(fault) => self.faults.arm(fault, recovery, &self.run).await?,
-            Step::Arrange(Order::WithoutWebhooks) => self.drop_webhooks().await?,
+            Step::Arrange(Order::WithoutWebhooks) => self.drop_webhooks(0).await?,
             // The delivery that follows reads these steps.
             Step::Arrange(_) => {}
             Step::Start { .. } if self.run.has_several_triggers() => {}

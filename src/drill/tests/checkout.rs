@@ -47,7 +47,7 @@ fn play(handler: Handler<'_>, tables: &mut Tables, number: u64, history: History
     (run.tries, run.data.clocks) = (Vec::new(), vec![NOW]);
     tables.insert(
         "users",
-        json!({"id": run.id, "credits": 0, "status": "none", "until": NOW - DAY}),
+        json!({"id": run.id, "credits": 0, "status": "none", "until": NOW - DAY, "settings": {"plan": "free"}}),
     );
     for (stage, (story, names)) in STAGES.into_iter().enumerate() {
         let kind = |name| {
@@ -246,4 +246,16 @@ fn the_return_page_must_not_bring_back_a_cancelled_plan() {
         };
         expect(handler, verdict, scenarios);
     }
+}
+
+#[test]
+fn a_plan_in_json_must_not_come_back_even_if_the_cancellation_restores_its_first_value() {
+    let handler: Handler<'_> = &|tables, one| {
+        let plan = if one.name == DELETED { "free" } else { "pro" };
+        if [RETURN, DELETED].contains(&one.name) {
+            tables.last("users")["settings"] = json!({"plan": plan});
+        }
+    };
+    let report = expect(handler, "diverged", &["return-again"]);
+    assert!(report.to_string().contains("users.settings.plan"), "{report:#}");
 }

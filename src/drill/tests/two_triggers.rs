@@ -59,44 +59,42 @@ fn a_renewals_grant_and_a_total_that_is_set_in_two_steps_are_no_duplicates() {
 #[test]
 fn two_rows_for_one_payment_are_a_duplicate_unless_they_only_record_what_was_handled() {
     type NewRow = fn(&Arrival<'_>) -> Value;
-    let rows: [(NewRow, bool); 9] = [
+    let rows: [(NewRow, &str); 9] = [
         (
             |one| json!({"event": one.event_id, "payload": {"user": one.user, "types": ["card"]}}),
-            false,
+            "safe",
         ),
         (
             |one| json!({"user": one.user, "amount": 900, "source": one.name, "event": one.event_id}),
-            true,
+            "duplicate",
         ),
-        (|one| json!({"user": one.user, "transaction": one.object_id}), true),
+        (
+            |one| json!({"user": one.user, "transaction": one.object_id}),
+            "duplicate",
+        ),
         (
             |one| json!({"user": one.user, "at": NOW + i64::from(one.name == PAID)}),
-            true,
+            "duplicate",
         ),
-        (|one| json!({"user": one.user, "event": one.event_id}), false),
-        (|one| json!({"user": one.user, "type": one.name}), false),
-        (|one| json!({"object": one.object_id, "at": NOW}), false),
+        (|one| json!({"user": one.user, "event": one.event_id}), "safe"),
+        (|one| json!({"user": one.user, "type": one.name}), "safe"),
+        (|one| json!({"object": one.object_id, "at": NOW}), "safe"),
         (
             |one| json!({"user": one.user, "amount": if one.name == PAID { 900 } else { 50 }}),
-            false,
+            "safe",
         ),
         (
             |one| json!({"user": one.user, "letter": if one.name == PAID { "receipt" } else { "welcome" }}),
-            false,
+            "safe",
         ),
     ];
-    for (index, (row, is_duplicate)) in rows.into_iter().enumerate() {
-        let drill = drill(&|tables, one| {
+    for (index, (row, verdict)) in rows.into_iter().enumerate() {
+        let report = report::json(&drill(&|tables, one| {
             if is_new_payment_event(tables, one) {
                 tables.insert("rows", row(one));
             }
-        });
-        assert_eq!(
-            drill.verdict().is_failure(),
-            is_duplicate,
-            "row {index}: {:#}",
-            report::json(&drill)
-        );
+        }));
+        assert_eq!(report["verdict"], verdict, "row {index}: {report:#}");
     }
 }
 

@@ -1,6 +1,7 @@
 """Small shops, each with a flawed and a safe variant, or with a record of what the drill has sent."""
 
 import json
+import threading
 import time
 from functools import partial
 
@@ -105,7 +106,7 @@ class Plan(Shop):
 
 
 class PlanOnReturn(Shop):
-    """The webhook keeps the current status. The return page sets it too: to active if the session is `paid`, or as it `fetches` it."""
+    """The webhook keeps the current status. The return page sets it too: as it `fetches` it, or to active, now or `later`."""
 
     mode = "subscription"
 
@@ -122,6 +123,9 @@ class PlanOnReturn(Shop):
         session = stripe(f"checkout/sessions/{session_id}")
         if self.variant == "fetches":
             self.store(session["subscription"])
+        elif self.variant == "later":
+            if sql("SELECT 1 FROM users WHERE id = ? AND status = 'canceled'", user_of(session)):
+                threading.Timer(0.5, sql, ["UPDATE users SET status = 'active' WHERE id = ?", user_of(session)]).start()
         elif session["payment_status"] == "paid":
             sql("UPDATE users SET status = 'active' WHERE id = ?", user_of(session))
 
@@ -207,11 +211,13 @@ class TwoOwnWebhooks(Shop):
     """Pays at /order. The variant names what grants the credits, each behind a claim of its own."""
 
     subscribed = ["charge.succeeded", "payment_intent.succeeded"]
+    capture_method = "automatic"
 
     def post_order(self, body, headers):
         user = body["order"]
         form = {"amount": 900, "currency": "usd", "payment_method": "pm_card_visa", "payment_method_types[0]": "card"}
-        payment = stripe("payment_intents", {**form, "confirm": "true", "metadata[user]": user}, user)["id"]
+        form |= {"confirm": "true", "capture_method": self.capture_method, "metadata[user]": user}
+        payment = stripe("payment_intents", form, user)["id"]
         if self.variant in ("order", "one_claim"):
             grant_once(payment, user)
         elif self.variant == "steps":
@@ -228,6 +234,19 @@ class TwoOwnWebhooks(Shop):
             sql("UPDATE users SET credits = 2 WHERE id = ?", user)
         elif self.variant == "webhooks" or is_charge:
             grant_once(event["id"], user)
+
+
+class Captures(TwoOwnWebhooks):
+    """A first webhook captures the payment, and the two that follow from that each grant the credits."""
+
+    subscribed = ["payment_intent.amount_capturable_updated", "charge.captured", "payment_intent.succeeded"]
+    capture_method = "manual"
+
+    def webhook(self, event, item):
+        if event["type"] != self.subscribed[0]:
+            grant_once(event["id"], user_of(item))
+        elif claim(event["id"]):
+            stripe(f"payment_intents/{item['id']}/capture", {"amount_to_capture": 900}, item["id"])
 
 
 class Broken(Shop):

@@ -50,7 +50,7 @@ class Case:
 
     def expect(self, verdict, failing, *arguments):
         """Expects a verdict and its exit code, and exactly these scenarios in the findings. Returns the report."""
-        report = judged(self.folder, verdict, *arguments, *SHORT)
+        report = judged(self.folder, verdict, *arguments, *([] if "--quiet" in arguments else SHORT))
         assert scenarios(report) == set(failing.split()), report["findings"]
         return report
 
@@ -124,8 +124,8 @@ def old_events(variant, failing, case):
 
 
 def old_return(variant, failing, case):
-    types = ["--event-types", "customer.subscription.*"]
-    shop("PlanOnReturn", variant, "return-again", "diverged" if failing else "safe", failing, case, *types)
+    flags = ["--event-types", "customer.subscription.*", *(["--quiet", "2s"] if variant == "later" else [])]
+    shop("PlanOnReturn", variant, "return-again", "diverged" if failing else "safe", failing, case, *flags)
     statuses = case.values("SELECT status FROM users")
     assert statuses == ({"canceled", "active"} if failing else {"canceled"}), statuses
 
@@ -204,13 +204,14 @@ def own_webhook(variant, verdict, failing, credits, case):
     assert "webhook-again" in tried(report) and case.credits() == credits, (report["cells"], case.credits())
 
 
-def two_own_webhooks(variant, triggers, credits, case):
-    flags = [f"{case.origin}/order", *ORDER, *case.setup("sign-up"), *case.app("TwoOwnWebhooks", variant), *DATABASE]
+def two_own_webhooks(variant, triggers, credits, case, app="TwoOwnWebhooks"):
+    flags = [f"{case.origin}/order", *ORDER, *case.setup("sign-up"), *case.app(app, variant), *DATABASE]
     verdict, failing = ("duplicate", "baseline") if triggers else ("safe", "")
     report = case.expect(verdict, failing, *flags, *only("webhook-again"))
     assert max(case.credits()) == credits, case.credits()
     story = json.dumps([finding["history"] for finding in report["findings"]])
     assert all(part in story for part in triggers), story
+    assert ("one by one" in json.dumps(report["omitted"])) == (variant == "waits"), report["omitted"]
 
 
 def retried_webhook(case):
@@ -277,6 +278,9 @@ def cases():
         yield "a state may advance with the order and its webhook", partial(two_own_webhooks, "steps", [], 2)
         yield "an order may wait for its webhooks", partial(two_own_webhooks, "waits", [], 60)
         yield "the order and its webhook each grant", partial(two_own_webhooks, "order", ["/order", "charge.succeeded"], 120)
+        after_capture = partial(two_own_webhooks, "any", ["charge.captured", "payment_intent.succeeded"], 120, app="Captures")
+        yield "two webhooks that its webhook causes each grant", after_capture
+        yield "the buyer's second return revives the plan after the response", partial(old_return, "later", "return-again")
         yield "a fetched status survives the buyer's second return", partial(old_return, "fetches", "")
         yield "a fetched status survives old events", partial(old_events, "fetches", "")
         yield "one claim ends the race with the return page", partial(race, "repaired", "safe", "", DATABASE)

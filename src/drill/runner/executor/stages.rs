@@ -185,7 +185,7 @@ impl<'s> Execution<'s> {
         }
     }
 
-    async fn settle_after(&mut self, pause: Option<Duration>) -> Result<(), Interruption> {
+    pub(super) async fn settle_after(&mut self, pause: Option<Duration>) -> Result<(), Interruption> {
         (self.fixed_pause, self.known_wait) = (pause.map(|pause| pause.min(self.pace.quiet)), None);
         let settled = self.settle(false).await;
         (self.fixed_pause, self.known_wait) = (None, None);

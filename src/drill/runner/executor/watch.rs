@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep};
 use super::{Execution, Interruption, SHORT_QUIET, worker_failure};
 use crate::drill::error::DrillError;
 use crate::drill::observed::DataChange;
+use crate::drill::scenario::Order;
 use crate::drill::target::Job;
 use crate::drill::verdict::data::DataBaseline;
 
@@ -146,15 +147,17 @@ impl Execution<'_> {
     }
 
     /// Returns whether the data may change after the trigger has ended.
-    fn may_write_late(&self) -> bool {
+    fn may_write_late(&self, is_last: bool) -> bool {
+        // After a cancellation, the return page may take a way that the baseline has not shown.
+        let is_new_way = is_last && self.run.history.order() == Some(Order::ReturnAgain);
         let is_late = self.baseline.data.as_ref().is_none_or(|data| data.is_late);
-        is_late || self.baseline.is_async
+        is_late || is_new_way || self.baseline.is_async
     }
 
     /// Returns whether the data has stopped changing, now that the tries have ended. It takes a snapshot when one is due.
     pub(super) async fn is_data_quiet(&mut self, is_last: bool) -> Result<bool, Interruption> {
         let has_time = self.fixed_pause != Some(Duration::ZERO);
-        let Some(watch) = self.watch.as_ref().filter(|_| has_time && self.may_write_late()) else {
+        let Some(watch) = self.watch.as_ref().filter(|_| has_time && self.may_write_late(is_last)) else {
             return Ok(true);
         };
         if watch.tries.0 == self.run.tries.len() && Instant::now() < watch.next {

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::StreamExt as _;
 use http::Method;
 use serde_json::json;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::stages::RETRIES;
-use super::{CAREFUL_QUIET, Execution, Interruption, POLL};
+use super::{Execution, Interruption, POLL};
 use crate::client::ClientError;
 use crate::drill::observed::{
     EndKind, JobTrigger, TriggerEnd, TriggerKind, Try, TryReason, WebhookDelivery, created_ids,
@@ -48,54 +47,25 @@ impl Execution<'_> {
         Ok(self.run.webhooks.iter().any(|one| one.end.is_none()))
     }
 
-    /// Lets the mocks drop all their webhooks from now on. A run that does so has the server to itself.
-    pub(super) async fn drop_webhooks(&mut self) -> Result<(), ClientError> {
-        let (options, webhooks) = (self.session.options, &self.baseline.run.webhooks);
-        if let Some(WebhookDelivery { provider, scope, .. }) = webhooks.first() {
-            let rule = json!({"provider": provider, "scope": scope, "mode": "drop"});
-            self.webhook_rule = Some(
-                self.session
-                    .rules
-                    .acquire(&options.client, rule, options.spec.timeout * 2)
-                    .await?,
-            );
+    /// Lets the mocks drop all their webhooks from now on, but for so many first ones. A run that does so has the server to itself.
+    pub(super) async fn drop_webhooks(&mut self, spared: usize) -> Result<(), ClientError> {
+        self.stop_dropping_webhooks().await?;
+        let Session { options, rules, .. } = self.session;
+        if let Some(WebhookDelivery { provider, scope, .. }) = self.baseline.run.webhooks.first() {
+            let mut rule = json!({"provider": provider, "scope": scope, "mode": "drop"});
+            if spared > 0 {
+                rule["on"] = format!("{}..{}", spared + 1, u32::MAX).into();
+            }
+            self.webhook_rule = Some(rules.acquire(&options.client, rule, options.spec.timeout * 2).await?);
         }
         Ok(())
     }
 
-    /// Lets the job end without its webhooks, and then sends each by itself. That shows what each of them changes.
-    pub(super) async fn deliver_before_webhooks(&mut self, without: Option<usize>) -> Result<(), Interruption> {
-        self.start(TryReason::First, 0);
-        let patience = self.baseline.run.took * 2 + CAREFUL_QUIET;
-        if let Ok(Some((index, end))) = timeout(patience, self.running.next()).await {
-            self.note_end(index, end).await?;
-            self.settle(false).await?;
+    pub(super) async fn stop_dropping_webhooks(&mut self) -> Result<(), ClientError> {
+        match self.webhook_rule.take() {
+            Some(rule) => self.session.rules.release(&self.session.options.client, &rule).await,
+            None => Ok(()),
         }
-        if let Some(rule) = self.webhook_rule.take() {
-            self.session.rules.release(&self.session.options.client, &rule).await?;
-        }
-        self.session.recorder.catch_up().await?;
-        self.follow_webhooks().await?;
-        let dropped = self
-            .latest_deliveries(|one| !one.has_succeeded() && self.baseline.run.has_accepted_webhook(&one.event_type));
-        if !self.running.is_empty() {
-            // The job may be waiting for any of them, so all go at once.
-            for delivery in &dropped {
-                self.start_resending(delivery, TryReason::First).is_simultaneous = true;
-            }
-            return self.settle(false).await;
-        }
-        for (_, delivery) in dropped.iter().enumerate().filter(|(index, _)| Some(*index) != without) {
-            self.resend(delivery, TryReason::First).await?;
-        }
-        for _ in 0..RETRIES {
-            for delivery in
-                self.latest_deliveries(|one| !one.has_succeeded() && self.trigger_for(&one.event_id).is_some())
-            {
-                self.resend(&delivery, TryReason::AfterError).await?;
-            }
-        }
-        Ok(())
     }
 
     /// Plays the retries of the webhooks that have failed, without the hours between them.
@@ -129,14 +99,14 @@ impl Execution<'_> {
     }
 
     /// Returns the latest delivery of each event, if it is wanted.
-    fn latest_deliveries(&self, is_wanted: impl Fn(&WebhookDelivery) -> bool) -> Vec<WebhookDelivery> {
+    pub(super) fn latest_deliveries(&self, is_wanted: impl Fn(&WebhookDelivery) -> bool) -> Vec<WebhookDelivery> {
         let latest: BTreeMap<_, _> = self.run.webhooks.iter().map(|one| (&one.event_id, one)).collect();
         let mut wanted: Vec<_> = latest.into_values().filter(|one| is_wanted(one)).cloned().collect();
         wanted.sort_by_key(|one| one.id);
         wanted
     }
 
-    fn trigger_for(&self, event_id: &str) -> Option<usize> {
+    pub(super) fn trigger_for(&self, event_id: &str) -> Option<usize> {
         (self.run.triggers.iter()).position(|one| one.kind == TriggerKind::Webhook && *one.content == *event_id)
     }
 
@@ -150,7 +120,7 @@ impl Execution<'_> {
         self.settle(false).await
     }
 
-    fn start_resending(&mut self, delivery: &WebhookDelivery, reason: TryReason) -> &mut Try {
+    pub(super) fn start_resending(&mut self, delivery: &WebhookDelivery, reason: TryReason) -> &mut Try {
         let index = self.trigger_for(&delivery.event_id).unwrap_or_else(|| {
             let trigger = JobTrigger::new(
                 self.run.last_stage(),

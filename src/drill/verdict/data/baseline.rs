@@ -259,6 +259,12 @@ impl DataBaseline {
         runs.any(|run| run.totals.keys().any(|(field, _)| field.table == table))
     }
 
+    /// Returns whether the runs without a fault change a field, even if a later stage takes that back.
+    pub(super) fn changes_field(&self, field: &Field) -> bool {
+        let mut runs = self.stages().flat_map(|stage| &stage.plain);
+        runs.any(|run| run.totals.keys().any(|(changed, _)| changed == field))
+    }
+
     /// Returns the fields that the job changes and that are compared.
     pub(crate) fn compared(&self) -> BTreeSet<&Field> {
         let compared = self

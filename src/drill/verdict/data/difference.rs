@@ -78,6 +78,8 @@ impl Difference {
                 .extend(usual.values.get(NOW).map(|count| (NOW.to_owned(), *count)));
         }
         let is_unknown = *usual == Total::default();
+        let is_in_json = self.field.column.contains(['.', '[']) && !baseline.is_named(&self.field);
+        let is_taken_back = run.last_stage() > 0 && baseline.changes_field(&self.field);
         let faults = || run.faults.iter().map(|log| log.fault.kind);
         let is_refused = faults().any(Injection::is_refusal);
         let has_failed = faults().any(|kind| kind != Injection::Align) || run.history.leaves_out_trigger();
@@ -106,14 +108,11 @@ impl Difference {
             None if is_unknown && measure == Measure::Time && is_zone_offset(self.found.rise + self.found.fall) => {
                 return None;
             }
-            None if is_unknown && self.field.column.contains(['.', '[']) && !baseline.is_named(&self.field) => {
-                return None;
-            }
+            None if is_unknown && is_in_json && !is_taken_back => return None,
             // In another order, a stored copy may be that of another object, with other keys.
             None if (order == Some(Order::Reversed) || run.history.overlaps_triggers())
                 && self.found == Total::default()
-                && self.field.column.contains(['.', '['])
-                && !baseline.is_named(&self.field) =>
+                && is_in_json =>
             {
                 return None;
             }
