@@ -307,7 +307,8 @@ impl<'s> FaultDriver<'s> {
             // On a busy machine, a short hold could otherwise end before the event has come again.
             let is_late = held.since.elapsed() >= held.limit && !(redelivers && held.redeliveries == 0);
             let is_due = match kind {
-                _ if place == Place::AnyRead => running < 2 && !self.baseline.is_async,
+                // A trigger that has ended may have left its work to a worker, which has nothing to do in the baseline.
+                _ if place == Place::AnyRead => false,
                 // A delivery that has ended does not come any more, and one with the same key is rejected without a hold.
                 Injection::Align => (running < 2 && !self.baseline.is_async) || self.is_repeated(&held, run, false),
                 _ if !redelivers => false,

@@ -64,6 +64,13 @@ class CheckThenRead(Shop):
         self.fulfil(stripe(f"checkout/sessions/{session_id}"), reads=True)
 
 
+class CheckInWorker(CheckThenRead):
+    """The webhook leaves its work to a worker, which finds nothing to do if the buyer returns first."""
+
+    def webhook(self, event, item):
+        threading.Timer(0.5, self.fulfil, [item, False]).start()
+
+
 class Receipt(OneGrant):
     """Also sends one receipt."""
 

@@ -110,9 +110,9 @@ def careful(names, case):
     assert {trigger["stage"] for trigger in report["triggers"]} >= {1, 3, 4}, report["triggers"]
 
 
-def overtaken(variant, case):
+def overtaken(variant, case, app="CheckThenRead"):
     verdict, failing = ("safe", "") if variant == "claim" else ("duplicate", "overtaken")
-    shop("CheckThenRead", variant, "overtaken", verdict, failing, case, "--event-types", COMPLETED)
+    shop(app, variant, "overtaken", verdict, failing, case, "--event-types", COMPLETED)
     assert max(case.credits()) == (120 if failing else 60), case.credits()
 
 
@@ -273,6 +273,7 @@ def cases():
         yield "a whole drill passes one claim for two events", partial(shop, "TwoGrants", "by_payment", "", "safe", "")
         yield "a whole drill passes one claim for the webhook and the page", partial(shop, "OneGrant", "both", "", "safe", "")
         yield "a webhook is overtaken during its read", partial(overtaken, "both")
+        yield "the return page is overtaken by a worker", partial(overtaken, "page", app="CheckInWorker")
         yield "a claim holds while a trigger is overtaken", partial(overtaken, "claim")
         yield "one claim holds for the order and its webhooks", partial(two_own_webhooks, "one_claim", [], 60)
         yield "a state may advance with the order and its webhook", partial(two_own_webhooks, "steps", [], 2)
