@@ -56,6 +56,9 @@ pub(crate) struct Run {
     pub(crate) failure: Option<RunFailure>,
     /// How long the first try took.
     pub(crate) took: Duration,
+    /// How long the slowest try took.
+    #[cfg_attr(test, serde(skip))]
+    pub(crate) longest_try: Duration,
     #[cfg_attr(test, serde(skip))]
     pub(crate) began: Option<Instant>,
     #[cfg_attr(test, serde(skip))]
@@ -107,6 +110,8 @@ pub(crate) struct Try {
     pub(crate) end: Option<TriggerEnd>,
     /// The last request before its end.
     pub(crate) ended_after: Option<u64>,
+    #[cfg_attr(test, serde(skip))]
+    pub(crate) began: Option<Instant>,
 }
 
 impl Try {

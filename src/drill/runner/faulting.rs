@@ -25,6 +25,8 @@ const FIRST_ALIGNMENT: Duration = Duration::from_secs(1);
 const LATER_ALIGNMENT: Duration = Duration::from_millis(500);
 /// The number of calls at which a copy waits in vain, until the other is taken to wait for a lock.
 const MAX_MISSED_ALIGNMENTS: u32 = 4;
+/// How long an overtaken read is held at least. A trigger that has ended may have left its work to a worker.
+const MIN_OVERTAKEN_HOLD: Duration = Duration::from_secs(1);
 /// The moments at which the event comes again during a hold, as parts of the hold limit.
 const REDELIVERIES: [f32; 5] = [0.2, 0.4, 0.6, 0.8, 0.95];
 
@@ -210,7 +212,9 @@ impl<'s> FaultDriver<'s> {
         run.faults[fault].state = FaultState::Fired;
         run.faults[fault].touched.push(id);
         if self.injectors[fault].fault.place == Place::AnyRead {
-            self.keep(fault, hold, run, FIRST_ALIGNMENT);
+            // The limit ends the hold if another trigger waits for a lock that the held one has.
+            let limit = MIN_OVERTAKEN_HOLD + self.baseline.run.longest_try * 2;
+            self.keep(fault, hold, run, limit);
             return Ok(Some(Demand::Overtake));
         }
         if kind == Injection::Align {
@@ -306,11 +310,11 @@ impl<'s> FaultDriver<'s> {
             let redelivers = self.redelivered_jobs.contains(&job);
             // On a busy machine, a short hold could otherwise end before the event has come again.
             let is_late = held.since.elapsed() >= held.limit && !(redelivers && held.redeliveries == 0);
+            let is_alone = running < 2 && !self.baseline.is_async;
             let is_due = match kind {
-                // A trigger that has ended may have left its work to a worker, which has nothing to do in the baseline.
-                _ if place == Place::AnyRead => false,
+                _ if place == Place::AnyRead => is_alone && held.since.elapsed() >= MIN_OVERTAKEN_HOLD,
                 // A delivery that has ended does not come any more, and one with the same key is rejected without a hold.
-                Injection::Align => (running < 2 && !self.baseline.is_async) || self.is_repeated(&held, run, false),
+                Injection::Align => is_alone || self.is_repeated(&held, run, false),
                 _ if !redelivers => false,
                 _ => self.is_repeated(&held, run, true) || (is_brief && held.redeliveries > 0 && running < 2),
             };

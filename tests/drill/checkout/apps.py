@@ -71,6 +71,30 @@ class CheckInWorker(CheckThenRead):
         threading.Timer(0.5, self.fulfil, [item, False]).start()
 
 
+class SlowCheck(CheckThenRead):
+    """The webhook takes longer than a second to reach its check."""
+
+    def webhook(self, event, item):
+        time.sleep(1.5)
+        super().webhook(event, item)
+
+
+class HangsIfOvertaken(Shop):
+    """A return page that loses the claim never responds, so nobody sees what it does in the end."""
+
+    def returned(self, session_id, headers):
+        if not sql("SELECT 1 FROM claims WHERE id = ?", session_id):
+            user = user_of(stripe(f"checkout/sessions/{session_id}"))
+            if claim(session_id):
+                sql("UPDATE users SET credits = 60 WHERE id = ?", user)
+            else:
+                threading.Event().wait()
+
+    def webhook(self, event, item):
+        if claim(item["id"]):
+            sql("UPDATE users SET credits = 60 WHERE id = ?", user_of(item))
+
+
 class Receipt(OneGrant):
     """Also sends one receipt."""
 

@@ -116,6 +116,19 @@ def overtaken(variant, case, app="CheckThenRead"):
     assert max(case.credits()) == (120 if failing else 60), case.credits()
 
 
+def hangs_if_overtaken(case):
+    flags = [*case.app("HangsIfOvertaken", "any"), *DATABASE, *only("overtaken"), "--event-types", COMPLETED, *SHORT]
+    report = judged(case.folder, "inconclusive", *case.checkout(), *flags, "--timeout", "10s")
+    assert [cell["fault"] for cell in report["cells"] if cell["verdict"] == "inconclusive"] == ["overtaken"], report["cells"]
+
+
+def idle_triggers(case):
+    flags = [*case.checkout(), *case.app("OneGrant", "both"), *DATABASE]
+    few, every = (case.expect("safe", "", *flags, *types) for types in (["--event-types", COMPLETED], []))
+    assert len(every["triggers"]) > len(few["triggers"]), every["triggers"]
+    assert len(every["cells"]) == len(few["cells"]) and tried(every) == tried(few), (every["cells"], few["cells"])
+
+
 def old_events(variant, failing, case):
     types = ["--event-types", "customer.subscription.*"]
     shop("Plan", variant, "old-event-again old-event-late", "diverged" if failing else "safe", failing, case, *types)
@@ -272,8 +285,11 @@ def cases():
         yield "a whole drill passes a careful subscription", partial(careful, "")
         yield "a whole drill passes one claim for two events", partial(shop, "TwoGrants", "by_payment", "", "safe", "")
         yield "a whole drill passes one claim for the webhook and the page", partial(shop, "OneGrant", "both", "", "safe", "")
+        yield "triggers that change nothing add no scenarios", idle_triggers
         yield "a webhook is overtaken during its read", partial(overtaken, "both")
         yield "the return page is overtaken by a worker", partial(overtaken, "page", app="CheckInWorker")
+        yield "the return page is overtaken by a slow webhook", partial(overtaken, "page", app="SlowCheck")
+        yield "a trigger that hangs once it is overtaken is inconclusive", hangs_if_overtaken
         yield "a claim holds while a trigger is overtaken", partial(overtaken, "claim")
         yield "one claim holds for the order and its webhooks", partial(two_own_webhooks, "one_claim", [], 60)
         yield "a state may advance with the order and its webhook", partial(two_own_webhooks, "steps", [], 2)

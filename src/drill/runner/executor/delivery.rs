@@ -161,6 +161,7 @@ impl<'s> Execution<'s> {
             after,
             job,
             stage: self.run.last_stage(),
+            began: Some(Instant::now().into_std()),
             ..Try::default()
         });
         self.running.push(end.map(move |end| (index, end)).boxed());

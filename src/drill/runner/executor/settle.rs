@@ -51,6 +51,9 @@ impl Execution<'_> {
 
     pub(super) async fn note_end(&mut self, index: usize, end: TriggerEnd) -> Result<(), ClientError> {
         let took = self.begun.elapsed();
+        if let Some(began) = self.run.tries[index].began {
+            self.run.longest_try = self.run.longest_try.max(began.elapsed());
+        }
         self.session.recorder.catch_up().await?;
         let mut record = self.session.recorder.lock();
         if index == 0 {

@@ -12,14 +12,14 @@ use crate::drill::observed::{TryReason, WebhookDelivery};
 impl Execution<'_> {
     /// Lets the job end without its webhooks, and then sends each by itself. That shows what each of them changes.
     pub(super) async fn deliver_before_webhooks(&mut self, without: Option<usize>) -> Result<(), Interruption> {
-        let plain = &self.baseline.run;
+        let baseline = &self.baseline.run;
         self.start(TryReason::First, 0);
-        let Ok(Some((index, end))) = timeout(plain.took * 2 + CAREFUL_QUIET, self.running.next()).await else {
+        let Ok(Some((index, end))) = timeout(baseline.took * 2 + CAREFUL_QUIET, self.running.next()).await else {
             return self.send_dropped_at_once().await;
         };
         self.note_end(index, end).await?;
         // No single step should take longer than a whole job does.
-        let work = (self.baseline.data.as_ref()).and_then(|data| data.last_work(plain, self.pace.quiet));
+        let work = (self.baseline.data.as_ref()).and_then(|data| data.last_work(baseline, self.pace.quiet));
         let pause = (!self.baseline.is_async).then(|| CAREFUL_QUIET.max(work.unwrap_or_default() * 2));
         self.settle_after(pause).await?;
         // Until an event is sent again, it has one delivery for each endpoint.
@@ -67,20 +67,20 @@ impl Execution<'_> {
 
     /// Returns the webhook to send next: in the order of the baseline, so that all runs agree, and the retries last.
     fn next_dropped(&self, left_out: Option<&str>) -> Option<WebhookDelivery> {
-        let plain = &self.baseline.run;
+        let baseline = &self.baseline.run;
         let open = self.latest_deliveries(|one| {
             !one.has_succeeded()
-                && plain.has_accepted_webhook(&one.event_type)
+                && baseline.has_accepted_webhook(&one.event_type)
                 && Some(one.event_id.as_str()) != left_out
         });
         let ranked = open.into_iter().filter_map(|one| {
             let retries = self
                 .trigger_for(&one.event_id)
                 .map(|known| self.retries_of(Some(known)));
-            let is_due = retries.map_or(self.run.triggers.len() < plain.webhooks.len(), |retries| {
+            let is_due = retries.map_or(self.run.triggers.len() < baseline.webhooks.len(), |retries| {
                 retries < RETRIES
             });
-            let place = plain
+            let place = baseline
                 .webhooks
                 .iter()
                 .position(|usual| usual.event_type == one.event_type);

@@ -148,10 +148,10 @@ impl Execution<'_> {
 
     /// Returns whether the data may change after the trigger has ended.
     fn may_write_late(&self, is_last: bool) -> bool {
-        // After a cancellation, the return page may take a way that the baseline has not shown.
-        let is_new_way = is_last && self.run.history.order() == Some(Order::ReturnAgain);
+        // After a cancellation, the return page may run code that the baseline has not shown.
+        let is_second_return = is_last && self.run.history.order() == Some(Order::ReturnAgain);
         let is_late = self.baseline.data.as_ref().is_none_or(|data| data.is_late);
-        is_late || is_new_way || self.baseline.is_async
+        is_late || is_second_return || self.baseline.is_async
     }
 
     /// Returns whether the data has stopped changing, now that the tries have ended. It takes a snapshot when one is due.

@@ -5,7 +5,7 @@ use crate::drill::error::DrillError;
 use crate::drill::observed::FaultState;
 use crate::drill::outcome::DrillOutcome;
 use crate::drill::scenario::{History, Redelivery, ScenarioName, Step};
-use crate::drill::verdict::Verdict;
+use crate::drill::verdict::{ScenarioResult, Verdict};
 
 /// How often a race inside one node is repeated. One round in a hundred has no duplicate.
 const MORE_RACES: usize = 3;
@@ -49,41 +49,48 @@ impl Scheduler<'_> {
             .result(name)
             .is_some_and(|first| first.run.has_fault_state(FaultState::Fired));
         let orders = [has_read.then_some((false, 2)), Some((true, 1))];
+        let mut inconclusive = None;
         for (is_reversed, first_read) in orders.into_iter().flatten() {
             for read in first_read..=MAX_OVERTAKEN_READS {
-                if !self
-                    .race(outcome, name, history.clone().overtaking_at(read, is_reversed))
-                    .await?
-                {
+                let history = history.clone().overtaking_at(read, is_reversed);
+                let round = self.race(outcome, name, history).await?;
+                let Some(round) = round.filter(|round| round.run.has_fault_state(FaultState::Fired)) else {
                     break;
+                };
+                if round.verdict() == Verdict::Inconclusive {
+                    inconclusive.get_or_insert(round);
                 }
             }
+        }
+        // Each round tests a different read, so one inconclusive round rules out a pass. A duplicate in any round still wins.
+        let is_pass = outcome.result(name).map(ScenarioResult::verdict) > Some(Verdict::Inconclusive);
+        if let Some(round) = inconclusive.filter(|_| is_pass) {
+            self.record(outcome, round);
         }
         Ok(())
     }
 
-    /// Plays one more round unless the race is decided, and keeps a worse result. Returns whether a request was held in it.
+    /// Plays one more round unless the race is decided, and returns it. Its result counts if it has more failures.
     async fn race(
         &mut self,
         outcome: &mut DrillOutcome,
         name: ScenarioName,
         history: History,
-    ) -> Result<bool, DrillError> {
+    ) -> Result<Option<ScenarioResult>, DrillError> {
         // An accepted duplicate of one call must not end the search for that of another.
         let open = outcome.result(name).filter(|race| {
             let is_acceptable = race.verdict().is_failure() && outcome.may_accept;
             (race.verdict() > Verdict::Inconclusive || is_acceptable) && !self.is_aborted
         });
         let Some(known) = open.map(|race| race.judgement.failures()) else {
-            return Ok(false);
+            return Ok(None);
         };
         let Some(again) = self.play_alone(outcome, name, history).await? else {
-            return Ok(false);
+            return Ok(None);
         };
-        let has_fired = again.run.has_fault_state(FaultState::Fired);
         if again.judgement.failures() > known {
-            self.record(outcome, again);
+            self.record(outcome, again.clone());
         }
-        Ok(has_fired)
+        Ok(Some(again))
     }
 }
